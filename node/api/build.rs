@@ -14,11 +14,11 @@ fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo:rerun-if-changed={contract}");
     let descriptors = FileDescriptorSet::decode(fs::read(contract)?.as_slice())?;
     let files = || descriptors.file.iter().filter(|file| file.package() == "okno.v1");
-    let has_request_meta = |name: &str| {
+    let has_field = |name: &str, field_name: &str, type_name: &str| {
         let messages = files().flat_map(|file| &file.message_type).filter(|message| message.name() == name);
         messages
             .flat_map(|message| &message.field)
-            .any(|field| field.name() == "meta" && field.type_name() == ".okno.v1.RequestMeta")
+            .any(|field| field.name() == field_name && field.type_name() == type_name)
     };
     let mut code = String::new();
     for service in files().flat_map(|file| &file.service) {
@@ -33,15 +33,17 @@ fn main() -> Result<(), Box<dyn Error>> {
                 (true, false) => return Err(format!("{path}: client streams have no adapter").into()),
             };
             let name = method.name();
+            let call = if has_field(request, "read", ".okno.v1.ReadOptions") { "ReadCall<C>" } else { "C" };
             writeln!(
                 code,
                 "impl Rpc for v1::{request} {{
     const METHOD: &'static Method = Method::{name};
     type Response = v1::{response};
+    type Call<C> = {call};
 }}
 impl {kind} for v1::{request} {{}}"
             )?;
-            if kind == "Unary" && has_request_meta(request) {
+            if kind == "Unary" && has_field(request, "meta", ".okno.v1.RequestMeta") {
                 writeln!(
                     code,
                     "impl Write for v1::{request} {{

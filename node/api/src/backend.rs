@@ -3,7 +3,8 @@
 
 use crate::{
     access::grants::outside_rights,
-    failure::Failure,
+    call::{Call, WriteCall},
+    failure::{Failure, Result},
     features::{cluster::notices::Notices, queue::board::Boards, workstations::Leases},
     middleware::CallContext,
     platform::{Platform, link_needed_for},
@@ -23,7 +24,7 @@ use okno_infra::{
 };
 use okno_proto::v1;
 use okno_runtime::{
-    call::{Call, CallResult, Cause},
+    call::{Call as EntityCall, CallResult, Cause},
     query::Query,
 };
 use okno_storage::{error::StorageError, hash::sha256};
@@ -88,11 +89,7 @@ impl WriteRequest {
 
     /// Validates `meta` and builds the request. `body` is the message with `meta` removed. The hash covers
     /// the method, the workstation and `body`.
-    pub fn of(
-        context: &CallContext,
-        meta: Option<v1::RequestMeta>,
-        body: &impl Message,
-    ) -> Result<Self, Failure> {
+    pub fn of(context: &CallContext, meta: Option<v1::RequestMeta>, body: &impl Message) -> Result<Self> {
         Self::of_method(context, context.rule.method, meta, body)
     }
 
@@ -103,7 +100,7 @@ impl WriteRequest {
         method: &str,
         meta: Option<v1::RequestMeta>,
         body: &impl Message,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self> {
         let expected = || {
             Failure::field(
                 "meta.request_id",
@@ -147,90 +144,6 @@ pub struct WatchPermit {
 }
 
 impl Backend {
-    /// Sends a command to an entity and waits for its outcome.
-    pub async fn command(
-        &self,
-        context: &CallContext,
-        request: WriteRequest,
-        target: EntityRef,
-        command: AnyCommand,
-    ) -> Result<(AnyReply, Option<v1::WriteMeta>), Failure> {
-        let request_id = request.request_id;
-        // Pages, kiosks and connectors may make their ids on a node's own host, so they say nothing about its clock.
-        if let (Platform::Node(member), None) = (&self.platform, &context.session)
-            && ["operator", "admin", "portal"].contains(&context.caller().kind.name())
-            && let Ok(id_ms) = okno_runtime::shard::check_request_id(request_id)
-        {
-            member.time.witness(&member.cluster, &context.caller().principal, id_ms, request.attempt != 1);
-        }
-        // The leader may run the previous release, which could not decode a newer command.
-        self.require_level(context, command.row().level).await?;
-        context.audit.note_command(&target);
-        self.expect_reach(context, &target, &command).await?;
-        let call = Call {
-            principal: request.principal,
-            workstation: request.workstation,
-            request_id,
-            attempt: request.attempt,
-            hash: request.hash,
-            target,
-            command,
-            deadline: context.deadline,
-            trace: context.trace(),
-        };
-        let known = self.platform.level();
-        let repeat = (known < okno_storage::level::known()).then(|| call.clone());
-        let mut result = self.platform.call(call).await;
-        // This node may lag, and so have refused the command by an outdated feature level. Catch up with a
-        // ReadIndex, and retry once if the level has risen.
-        if let Some(call) = repeat
-            && matches!(&result, CallResult::Refused(refusal) if refusal.reason == FEATURE_LEVEL_LOW.code)
-        {
-            self.platform.read_index(context.deadline).await.map_err(read_failure)?;
-            if self.platform.level() > known {
-                result = self.platform.call(call).await;
-            }
-        }
-        tracing::debug!(
-            target: "okno::request",
-            method = context.rule.method,
-            principal = %context.caller().principal,
-            request = %request_id,
-            trace = ?context.traceparent,
-            result = ?std::mem::discriminant(&result),
-            "write"
-        );
-        match result {
-            CallResult::Done { reply, index } => Ok((reply, self.write_meta(index))),
-            CallResult::Refused(refusal) => {
-                let failure = Failure::Refused(refusal);
-                // The adapter does not see the refusals of the commands that arrive within a stream.
-                context.audit.record_if_denied(&failure);
-                // A case beyond a grant's reach is refused like an unknown one.
-                if failure.reason() == "CASE_UNKNOWN"
-                    && outside_rights(context.caller(), &self.query.world().directory).is_some()
-                {
-                    self.record_denial(context, failure.reason());
-                }
-                Err(failure)
-            }
-            CallResult::NotApplied { reason, retry_after_ms } => Err(not_applied(reason, retry_after_ms)),
-            CallResult::Unknown { reason } => Err(unknown(context, request_id, reason)),
-        }
-    }
-
-    /// Like [`Self::command`], but with the command and reply types of the entity `E`.
-    pub async fn command_to<E: Registered>(
-        &self,
-        context: &CallContext,
-        request: WriteRequest,
-        target: EntityRef,
-        command: E::Command,
-    ) -> Result<(E::Reply, Option<v1::WriteMeta>), Failure> {
-        let (reply, meta) = self.command(context, request, target, E::command_into(command)).await?;
-        E::reply_from(reply).map(|reply| (reply, meta)).map_err(|_| unexpected_reply())
-    }
-
     /// Sends a command in the node's own name. Each call uses a new request id, so retries are not
     /// deduplicated.
     pub async fn internal_command(
@@ -254,7 +167,7 @@ impl Backend {
         timeout: Duration,
     ) -> CallResult {
         let request_id = self.query.request_id();
-        let call = Call {
+        let call = EntityCall {
             principal,
             workstation: workstation.to_owned(),
             request_id,
@@ -266,17 +179,6 @@ impl Backend {
             trace: String::new(),
         };
         self.platform.call(call).await
-    }
-
-    /// Takes one of this node's watches for the caller, who cannot take them all.
-    pub fn take_watch(&self, context: &CallContext) -> Result<WatchPermit, Failure> {
-        let full = |whose| Failure::exhausted("WATCHES_FULL", format!("too many watches {whose}"));
-        let place = self
-            .watches
-            .take(&context.caller().principal)
-            .ok_or_else(|| full("on this node or of this caller"))?;
-        let own = self.connection_watches.take(&context.connection.remote.to_string());
-        Ok(WatchPermit { _places: [place, own.ok_or_else(|| full("on this connection: open another"))?] })
     }
 
     pub fn write_meta(&self, index: u64) -> Option<v1::WriteMeta> {
@@ -300,81 +202,6 @@ impl Backend {
         self.platform.leader(self.node_id)
     }
 
-    /// Waits until this node's store is fresh enough for a read with `options`. It waits for the index of the
-    /// resume token, if there is one, and performs a ReadIndex unless local consistency was requested.
-    pub async fn read_barrier(
-        &self,
-        context: &CallContext,
-        options: Option<&v1::ReadOptions>,
-    ) -> Result<(), Failure> {
-        let consistency = options.map_or(0, |options| options.consistency);
-        let local = match v1::Consistency::try_from(consistency) {
-            Ok(v1::Consistency::Unspecified | v1::Consistency::Linearizable) => false,
-            Ok(v1::Consistency::Local) => true,
-            Err(_) => {
-                return Err(Failure::field(
-                    "read.consistency",
-                    "ожидается LINEARIZABLE или LOCAL",
-                    "expected CONSISTENCY_LINEARIZABLE or CONSISTENCY_LOCAL",
-                ));
-            }
-        };
-        if let Some(token) =
-            options.map(|options| options.resume_token.as_str()).filter(|token| !token.is_empty())
-        {
-            let index = self.tokens.decode_resume(token).map_err(|_| Failure::page_token_stale())?;
-            self.wait_applied(context, index).await?;
-        }
-        if !local {
-            self.platform.read_index(context.deadline).await.map_err(read_failure)?;
-            self.expect_session_open(context)?;
-        }
-        Ok(())
-    }
-
-    /// Fails if the call's session has ended. The middleware checked it before the ReadIndex, when this node may
-    /// not have applied a sign-out that was already acknowledged.
-    fn expect_session_open(&self, context: &CallContext) -> Result<(), Failure> {
-        let Some(session) = &context.session else { return Ok(()) };
-        let has_ended = session.has_ended(&self.query, self.platform.now_ms());
-        if has_ended.map_err(|error| self.storage_failure(error))? { Err(session_over()) } else { Ok(()) }
-    }
-
-    /// Refuses the call if the cluster's feature level is below `needed`. Levels never decrease, so a
-    /// sufficient local level is accepted at once. A lagging node may have missed an increase, so it refuses
-    /// only after a ReadIndex.
-    pub async fn require_level(&self, context: &CallContext, needed: u32) -> Result<(), Failure> {
-        if level::allows(self.platform.level(), needed) {
-            return Ok(());
-        }
-        self.platform.read_index(context.deadline).await.map_err(read_failure)?;
-        let level = self.platform.level();
-        if level::allows(level, needed) {
-            Ok(())
-        } else {
-            Err(Failure::Refused(level::too_low(level, needed)))
-        }
-    }
-
-    pub(crate) async fn wait_applied(&self, context: &CallContext, index: u64) -> Result<(), Failure> {
-        if self.platform.applied_index() >= index {
-            return Ok(());
-        }
-        // An office server has applied every index that it put in a resume token. A higher index therefore
-        // comes from another server's token, and waiting would not help.
-        let Platform::Node(member) = &self.platform else { return Err(Failure::page_token_stale()) };
-        let deadline = context.deadline.min(Instant::now() + RESUME_WAIT_MAX);
-        match member.cluster.wait_applied(index, deadline).await {
-            Ok(_) => Ok(()),
-            Err(ReadError::TimedOut) => Err(Failure::not_applied(
-                "NODE_BEHIND",
-                Duration::from_millis(500),
-                format!("node {} has not reached index {index} yet", self.node_id),
-            )),
-            Err(error) => Err(read_failure(error)),
-        }
-    }
-
     /// Logs a store read error and converts it into a failure. Corruption quarantines the node, and the
     /// caller retries on another one. Other errors do not: they may be caused by a bug, which would
     /// quarantine one node after another as callers retry.
@@ -390,7 +217,7 @@ impl Backend {
 
     /// Runs a slow, blocking store read. The network thread's other tasks, above all heartbeats, continue in
     /// the meantime.
-    pub fn blocking_read<T>(&self, read: impl FnOnce() -> Result<T, StorageError>) -> Result<T, Failure> {
+    pub fn blocking_read<T>(&self, read: impl FnOnce() -> Result<T, StorageError>) -> Result<T> {
         tokio::task::block_in_place(read).map_err(|error| self.storage_failure(error))
     }
 
@@ -407,6 +234,172 @@ impl Backend {
             applied_index,
             resume_token: self.tokens.resume(applied_index),
         })
+    }
+}
+
+impl Call {
+    /// Takes one of this node's watches for the caller, who cannot take them all.
+    pub fn take_watch(&self) -> Result<WatchPermit> {
+        let full = |whose| Failure::exhausted("WATCHES_FULL", format!("too many watches {whose}"));
+        let place = self
+            .watches
+            .take(&self.caller().principal)
+            .ok_or_else(|| full("on this node or of this caller"))?;
+        let own = self.connection_watches.take(&self.context.connection.remote.to_string());
+        Ok(WatchPermit { _places: [place, own.ok_or_else(|| full("on this connection: open another"))?] })
+    }
+
+    /// Waits until this node's store is fresh enough for a read with `options`. It waits for the index of the
+    /// resume token, if there is one, and performs a ReadIndex unless local consistency was requested.
+    pub async fn read_barrier(&self, options: Option<&v1::ReadOptions>) -> Result<()> {
+        let consistency = options.map_or(0, |options| options.consistency);
+        let local = match v1::Consistency::try_from(consistency) {
+            Ok(v1::Consistency::Unspecified | v1::Consistency::Linearizable) => false,
+            Ok(v1::Consistency::Local) => true,
+            Err(_) => {
+                return Err(Failure::field(
+                    "read.consistency",
+                    "ожидается LINEARIZABLE или LOCAL",
+                    "expected CONSISTENCY_LINEARIZABLE or CONSISTENCY_LOCAL",
+                ));
+            }
+        };
+        if let Some(token) =
+            options.map(|options| options.resume_token.as_str()).filter(|token| !token.is_empty())
+        {
+            let index = self.tokens.decode_resume(token).map_err(|_| Failure::page_token_stale())?;
+            self.wait_applied(index).await?;
+        }
+        if !local {
+            self.platform.read_index(self.context.deadline).await.map_err(read_failure)?;
+            self.expect_session_open()?;
+        }
+        Ok(())
+    }
+
+    /// Fails if the call's session has ended. The middleware checked it before the ReadIndex, when this node may
+    /// not have applied a sign-out that was already acknowledged.
+    fn expect_session_open(&self) -> Result<()> {
+        let Some(session) = &self.context.session else { return Ok(()) };
+        let has_ended = session.has_ended(&self.query, self.platform.now_ms());
+        if has_ended.map_err(|error| self.storage_failure(error))? { Err(session_over()) } else { Ok(()) }
+    }
+
+    /// Refuses the call if the cluster's feature level is below `needed`. Levels never decrease, so a
+    /// sufficient local level is accepted at once. A lagging node may have missed an increase, so it refuses
+    /// only after a ReadIndex.
+    pub async fn require_level(&self, needed: u32) -> Result<()> {
+        if level::allows(self.platform.level(), needed) {
+            return Ok(());
+        }
+        self.platform.read_index(self.context.deadline).await.map_err(read_failure)?;
+        let level = self.platform.level();
+        if level::allows(level, needed) {
+            Ok(())
+        } else {
+            Err(Failure::Refused(level::too_low(level, needed)))
+        }
+    }
+
+    pub(crate) async fn wait_applied(&self, index: u64) -> Result<()> {
+        if self.platform.applied_index() >= index {
+            return Ok(());
+        }
+        // An office server has applied every index that it put in a resume token. A higher index therefore
+        // comes from another server's token, and waiting would not help.
+        let Platform::Node(member) = &self.platform else { return Err(Failure::page_token_stale()) };
+        let deadline = self.context.deadline.min(Instant::now() + RESUME_WAIT_MAX);
+        match member.cluster.wait_applied(index, deadline).await {
+            Ok(_) => Ok(()),
+            Err(ReadError::TimedOut) => Err(Failure::not_applied(
+                "NODE_BEHIND",
+                Duration::from_millis(500),
+                format!("node {} has not reached index {index} yet", self.node_id),
+            )),
+            Err(error) => Err(read_failure(error)),
+        }
+    }
+}
+
+impl WriteCall {
+    /// Sends a command to an entity and waits for its outcome.
+    pub async fn command(
+        &self,
+        target: EntityRef,
+        command: AnyCommand,
+    ) -> Result<(AnyReply, Option<v1::WriteMeta>)> {
+        let request_id = self.request.request_id;
+        // Pages, kiosks and connectors may make their ids on a node's own host, so they say nothing about its clock.
+        if let (Platform::Node(member), None) = (&self.platform, &self.context.session)
+            && ["operator", "admin", "portal"].contains(&self.caller().kind.name())
+            && let Ok(id_ms) = okno_runtime::shard::check_request_id(request_id)
+        {
+            member.time.witness(&member.cluster, &self.caller().principal, id_ms, self.request.attempt != 1);
+        }
+        // The leader may run the previous release, which could not decode a newer command.
+        self.require_level(command.row().level).await?;
+        self.context.audit.note_command(&target);
+        self.expect_reach(&target, &command).await?;
+        let call = EntityCall {
+            principal: self.request.principal.clone(),
+            workstation: self.request.workstation.clone(),
+            request_id,
+            attempt: self.request.attempt,
+            hash: self.request.hash,
+            target,
+            command,
+            deadline: self.context.deadline,
+            trace: self.context.trace(),
+        };
+        let known = self.platform.level();
+        let repeat = (known < okno_storage::level::known()).then(|| call.clone());
+        let mut result = self.platform.call(call).await;
+        // This node may lag, and so have refused the command by an outdated feature level. Catch up with a
+        // ReadIndex, and retry once if the level has risen.
+        if let Some(call) = repeat
+            && matches!(&result, CallResult::Refused(refusal) if refusal.reason == FEATURE_LEVEL_LOW.code)
+        {
+            self.platform.read_index(self.context.deadline).await.map_err(read_failure)?;
+            if self.platform.level() > known {
+                result = self.platform.call(call).await;
+            }
+        }
+        tracing::debug!(
+            target: "okno::request",
+            method = self.context.rule.method,
+            principal = %self.caller().principal,
+            request = %request_id,
+            trace = ?self.context.traceparent,
+            result = ?std::mem::discriminant(&result),
+            "write"
+        );
+        match result {
+            CallResult::Done { reply, index } => Ok((reply, self.write_meta(index))),
+            CallResult::Refused(refusal) => {
+                let failure = Failure::Refused(refusal);
+                // The adapter does not see the refusals of the commands that arrive within a stream.
+                self.context.audit.record_if_denied(&failure);
+                // A case beyond a grant's reach is refused like an unknown one.
+                if failure.reason() == "CASE_UNKNOWN"
+                    && outside_rights(self.caller(), &self.query.world().directory).is_some()
+                {
+                    self.record_denial(failure.reason());
+                }
+                Err(failure)
+            }
+            CallResult::NotApplied { reason, retry_after_ms } => Err(not_applied(reason, retry_after_ms)),
+            CallResult::Unknown { reason } => Err(unknown(&self.context, request_id, reason)),
+        }
+    }
+
+    /// Like [`Self::command`], but with the command and reply types of the entity `E`.
+    pub async fn command_to<E: Registered>(
+        &self,
+        target: EntityRef,
+        command: E::Command,
+    ) -> Result<(E::Reply, Option<v1::WriteMeta>)> {
+        let (reply, meta) = self.command(target, E::command_into(command)).await?;
+        E::reply_from(reply).map(|reply| (reply, meta)).map_err(|_| unexpected_reply())
     }
 }
 

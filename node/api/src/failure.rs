@@ -22,6 +22,8 @@ use std::{
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, FieldViolation, StatusExt};
 
+pub type Result<T, E = Failure> = std::result::Result<T, E>;
+
 /// The maximum encoded size of a status's message and details, in bytes. The rest of the 4 KiB is left for
 /// other headers.
 const STATUS_BYTES_MAX: usize = 3_750;

@@ -2,15 +2,16 @@
 //!
 //! A call passes the [`middleware`] (identity, [`sessions`], [`access`] rule, deadline), is routed by [`rpc`], and reaches a
 //! handler in [`features`]. The handler converts the message, and then queries the store or sends a command to an entity through
-//! the [`backend`]. An error becomes a gRPC status in [`failure`].
+//! its [`call`] object. An error becomes a gRPC status in [`failure`].
 //!
 //! The [`platform`] hides most differences between a node and an office server that works [`offline`]. Handlers that need the
-//! cluster take a [`node_backend::NodeBackend`], which an office server cannot construct.
+//! cluster take a [`call::NodeCall`], which an office server cannot construct.
 
 pub mod access;
 pub mod attempts;
 pub mod backend;
 pub mod blobs;
+pub mod call;
 pub(crate) mod event_text;
 pub mod failure;
 pub mod features;

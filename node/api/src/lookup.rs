@@ -2,7 +2,12 @@
 //! value is left unchanged. It is refused later, by the entity that decides the command or by a list that
 //! finds nothing for it. The refusals for what is not found are here too.
 
-use crate::{backend::Backend, failure::Failure, middleware::CallContext, wire::required};
+use crate::{
+    backend::Backend,
+    call::Call,
+    failure::{Failure, Result},
+    wire::required,
+};
 use okno_domain::{
     directory::Directory,
     entity::{EntityRef, Kind, Refusal, RefusalClass},
@@ -26,34 +31,6 @@ impl Backend {
         world.directory.person_typed(id).map_or(id, |known| &known.id).to_owned()
     }
 
-    /// Refuses an office that is not in the directory. Call it only after a query found nothing, because a
-    /// removed office may still have cases and tickets.
-    pub async fn expect_office(&self, context: &CallContext, office: &str) -> Result<(), Failure> {
-        if self.query.world().directory.office(office).is_none() {
-            // This node may lag, so it refuses only after a read barrier.
-            self.read_barrier(context, None).await?;
-        }
-        let directory = self.query.world().directory.clone();
-        if directory.office(office).is_some() { Ok(()) } else { Err(office_unknown(&directory, office)) }
-    }
-
-    /// Reads the subset of an office's queue that `share` selects, such as its windows or bookings. Returns
-    /// `None` if the office has no queue yet. Refuses if the office is unknown or is not in this office
-    /// server's replica.
-    pub async fn queue_of(
-        &self,
-        context: &CallContext,
-        office: &str,
-        share: Subset,
-    ) -> Result<Option<Read<Queue>>, Failure> {
-        let queue = self.blocking_read(|| self.query.queue(office, share))?;
-        if queue.is_none() {
-            self.expect_office(context, office).await?;
-            self.platform.expect_replicated(office)?;
-        }
-        Ok(queue)
-    }
-
     /// Resolves the office or officer that a case filter names.
     pub fn resolve_filter(&self, mut filter: CaseFilter) -> CaseFilter {
         if let CaseFilter::Officer(officer) = &mut filter {
@@ -70,6 +47,31 @@ impl Backend {
         };
         *office = self.resolve_office(office);
         filter
+    }
+}
+
+impl Call {
+    /// Refuses an office that is not in the directory. Call it only after a query found nothing, because a
+    /// removed office may still have cases and tickets.
+    pub async fn expect_office(&self, office: &str) -> Result<()> {
+        if self.query.world().directory.office(office).is_none() {
+            // This node may lag, so it refuses only after a read barrier.
+            self.read_barrier(None).await?;
+        }
+        let directory = self.query.world().directory.clone();
+        if directory.office(office).is_some() { Ok(()) } else { Err(office_unknown(&directory, office)) }
+    }
+
+    /// Reads the subset of an office's queue that `share` selects, such as its windows or bookings. Returns
+    /// `None` if the office has no queue yet. Refuses if the office is unknown or is not in this office
+    /// server's replica.
+    pub async fn queue_of(&self, office: &str, share: Subset) -> Result<Option<Read<Queue>>> {
+        let queue = self.blocking_read(|| self.query.queue(office, share))?;
+        if queue.is_none() {
+            self.expect_office(office).await?;
+            self.platform.expect_replicated(office)?;
+        }
+        Ok(queue)
     }
 }
 
@@ -117,28 +119,28 @@ pub fn resolve_windows(directory: &Directory, office: &str, mut command: Command
     command
 }
 
-impl Backend {
+impl Call {
     /// Resolves an office code and checks that the caller may read that office's records. A refusal is
     /// recorded as a denial.
-    pub(crate) fn own_office(&self, context: &CallContext, office: &str) -> Result<String, Failure> {
+    pub(crate) fn own_office(&self, office: &str) -> Result<String> {
         let office = self.resolve_office(required("office", office)?);
         expect_code("office", &office, 32).map_err(Failure::Refused)?;
-        if self.check_granted_office(context, &office)? {
-            context.audit.access_granted();
+        if self.check_granted_office(&office)? {
+            self.context.audit.access_granted();
             return Ok(office);
         }
-        self.scope(context)?
+        self.scope()?
             .check(&office)
             .map_err(|_| Failure::Refused(refuse(OFFICE_FOREIGN).with("office", office.as_str())))
-            .inspect_err(|failure| self.record_denial(context, failure.reason()))?;
-        context.audit.access_granted();
+            .inspect_err(|failure| self.record_denial(failure.reason()))?;
+        self.context.audit.access_granted();
         Ok(office)
     }
 }
 
 /// Parses a case id into an entity reference with the canonical form of the UUID. A malformed id gets a clear
 /// field error.
-pub fn case_ref(id: &str) -> Result<EntityRef, Failure> {
+pub fn case_ref(id: &str) -> Result<EntityRef> {
     required("case_id", id)?;
     // An id pasted from a document may contain typographic hyphens.
     let uuid = uuid::Uuid::try_parse(id).or_else(|_| uuid::Uuid::try_parse(&typed::code(id)));

@@ -1,10 +1,10 @@
 //! The backend of handlers that need the cluster. Only a node has one, so an office server cannot run such a handler.
 
 use crate::{
-    backend::{Backend, WriteRequest, not_applied, unknown},
-    failure::Failure,
+    backend::{Backend, not_applied, unknown},
+    call::NodeWrite,
+    failure::{Failure, Result},
     features::{connectors::dispatch::Dispatcher, reports::facts::ReportFacts},
-    middleware::CallContext,
     platform::Platform,
     trail::ClusterTrail,
 };
@@ -98,32 +98,29 @@ impl NodeBackend {
         };
         self.gateway.system(call).await
     }
+}
 
+impl NodeWrite {
     /// Sends an administrator's system operation, such as raising the feature level, to the leader and waits
     /// for its outcome.
-    pub async fn system(
-        &self,
-        context: &CallContext,
-        request: WriteRequest,
-        op: SystemOp,
-    ) -> Result<Option<v1::WriteMeta>, Failure> {
-        let request_id = request.request_id;
-        context.audit.note_attempt();
+    pub async fn system(&self, op: SystemOp) -> Result<Option<v1::WriteMeta>> {
+        let request_id = self.request.request_id;
+        self.context.audit.note_attempt();
         let call = SystemCall {
-            principal: request.principal,
-            workstation: request.workstation,
+            principal: self.request.principal.clone(),
+            workstation: self.request.workstation.clone(),
             request_id,
-            attempt: request.attempt,
-            hash: request.hash,
+            attempt: self.request.attempt,
+            hash: self.request.hash,
             op,
-            deadline: context.deadline,
-            trace: context.trace(),
+            deadline: self.context.deadline,
+            trace: self.context.trace(),
         };
-        match self.gateway.system(call).await {
+        match self.node.gateway.system(call).await {
             SystemResult::Done { index } => Ok(self.write_meta(index)),
             SystemResult::Refused(refusal) => Err(Failure::Refused(refusal)),
             SystemResult::NotApplied { reason, retry_after_ms } => Err(not_applied(reason, retry_after_ms)),
-            SystemResult::Unknown { reason } => Err(unknown(context, request_id, reason)),
+            SystemResult::Unknown { reason } => Err(unknown(&self.context, request_id, reason)),
         }
     }
 }

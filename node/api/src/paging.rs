@@ -1,6 +1,9 @@
 //! Pagination of list methods: validates page sizes, and converts between page tokens and list positions.
 
-use crate::{backend::Backend, failure::Failure, middleware::CallContext};
+use crate::{
+    call::Call,
+    failure::{Failure, Result},
+};
 use okno_runtime::ListCursor;
 
 /// A requested page: its size, and the position after which it starts (`None` for the first page).
@@ -9,18 +12,11 @@ pub struct Page {
     pub after: Option<Vec<u8>>,
 }
 
-impl Backend {
+impl Call {
     /// Validates a request's page size and page token. A size of 0 selects `default`. `filter` is the
     /// canonical form of the parameters that select the rows, and must match the one that the token was
     /// issued for.
-    pub fn page(
-        &self,
-        context: &CallContext,
-        size: u32,
-        (default, max): (u32, u32),
-        filter: &[u8],
-        token: &str,
-    ) -> Result<Page, Failure> {
+    pub fn page(&self, size: u32, (default, max): (u32, u32), filter: &[u8], token: &str) -> Result<Page> {
         if size > max {
             return Err(Failure::field(
                 "page_size",
@@ -32,22 +28,21 @@ impl Backend {
         let after = if token.is_empty() {
             None
         } else {
-            let opened = self.tokens.decode_page(context.rule.method, filter, token);
+            let opened = self.tokens.decode_page(self.context.rule.method, filter, token);
             Some(opened.map_err(|_| Failure::page_token_stale())?)
         };
         Ok(Page { size: size as usize, after })
     }
 
     /// Returns the token for the page that starts after `position`.
-    pub fn next_page(&self, context: &CallContext, filter: &[u8], position: &[u8]) -> String {
-        self.tokens.page(context.rule.method, filter, position)
+    pub fn next_page(&self, filter: &[u8], position: &[u8]) -> String {
+        self.tokens.page(self.context.rule.method, filter, position)
     }
 
     /// Returns one page of `items`, which must be sorted by `key`, and the token for the next page. The token
     /// is empty on the last page.
     pub fn page_by_text<T>(
         &self,
-        context: &CallContext,
         page: &Page,
         filter: &[u8],
         items: impl Iterator<Item = T>,
@@ -57,7 +52,7 @@ impl Backend {
         let mut items = items.filter(|item| after.is_none_or(|after| key(item).as_bytes() > after));
         let found: Vec<T> = items.by_ref().take(page.size).collect();
         let next = match (found.last(), items.next()) {
-            (Some(last), Some(_)) => self.next_page(context, filter, key(last).as_bytes()),
+            (Some(last), Some(_)) => self.next_page(filter, key(last).as_bytes()),
             _ => String::new(),
         };
         (found, next)
@@ -69,7 +64,7 @@ pub(crate) fn cursor_bytes(cursor: &ListCursor) -> Vec<u8> {
     [&length.to_be_bytes(), cursor.key.as_slice(), cursor.entity.as_bytes()].concat()
 }
 
-pub(crate) fn cursor_from(bytes: &[u8]) -> Result<ListCursor, Failure> {
+pub(crate) fn cursor_from(bytes: &[u8]) -> Result<ListCursor> {
     let parsed = || {
         let (length, rest) = bytes.split_first_chunk::<4>()?;
         let (key, entity) = rest.split_at_checked(u32::from_be_bytes(*length) as usize)?;

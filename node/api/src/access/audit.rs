@@ -5,13 +5,17 @@
 //!
 //! A method marked `personal` in [`super::RULES`] must take two steps, in this order, before it answers:
 //!
-//! 1. It passes an access check, such as [`Backend::check_scope`]. The check calls [`Audit::access_granted`].
-//! 2. It calls [`Backend::record_read`], which names what is read and fails if no check has passed.
+//! 1. It passes an access check, such as [`Call::check_scope`]. The check calls [`Audit::access_granted`].
+//! 2. It calls [`Call::record_read`], which names what is read and fails if no check has passed.
 //!
 //! The adapter replaces the response with an error if either step is missing, or if a read cannot be recorded.
 
 use super::{Rule, recorder::Recorder, scope::Scope, subjects};
-use crate::{backend::Backend, failure::Failure, middleware::CallContext, rpc::methods::NamesCases};
+use crate::{
+    call::Call,
+    failure::{Failure, Result},
+    rpc::methods::NamesCases,
+};
 use okno_domain::{
     entity::{EntityRef, Kind, RefusalClass},
     file::FileId,
@@ -103,11 +107,11 @@ impl Audit {
 
     /// Completes the audit of a response that holds no personal data, such as an empty list. It needs no audit record, but it
     /// still needs the access check.
-    pub fn nothing_disclosed(&self) -> Result<(), Failure> {
+    pub fn nothing_disclosed(&self) -> Result<()> {
         self.complete(&mut self.0.notes.lock())
     }
 
-    fn complete(&self, notes: &mut Notes) -> Result<(), Failure> {
+    fn complete(&self, notes: &mut Notes) -> Result<()> {
         if !(self.0.rule.personal && notes.checked) {
             tracing::error!("a handler reads personal data without an access check or a `personal` rule");
             return Err(Failure::Internal { detail: "the read was not checked".into() });
@@ -121,7 +125,7 @@ impl Audit {
         !self.0.rule.personal || self.0.notes.lock().complete
     }
 
-    fn note_read(&self, subject: &str) -> Result<(), Failure> {
+    fn note_read(&self, subject: &str) -> Result<()> {
         if self.0.recorder.refuses_reads() {
             return Err(unavailable());
         }
@@ -178,7 +182,7 @@ impl Audit {
     }
 
     /// Notes whose credentials have been accepted. A sign-in is refused if it cannot be recorded.
-    pub fn note_sign_in(&self, kind: &str, id: &str, subject: &str) -> Result<(), Failure> {
+    pub fn note_sign_in(&self, kind: &str, id: &str, subject: &str) -> Result<()> {
         if self.0.recorder.is_failed() {
             return Err(unavailable());
         }
@@ -215,7 +219,7 @@ impl Audit {
 
     /// Writes the record of a call that has ended, with `failure` if it failed. Only the first call has an effect. An error
     /// means that the response must be withheld.
-    pub(crate) fn finish(&self, failure: Option<&Failure>) -> Result<(), Failure> {
+    pub(crate) fn finish(&self, failure: Option<&Failure>) -> Result<()> {
         if let Some(failure) = failure {
             self.record_if_denied(failure);
         }
@@ -244,7 +248,7 @@ impl Audit {
         self.write(&notes, action, cases)
     }
 
-    fn write(&self, notes: &Notes, action: Action, mut cases: Vec<Uuid>) -> Result<(), Failure> {
+    fn write(&self, notes: &Notes, action: Action, mut cases: Vec<Uuid>) -> Result<()> {
         let recorder = &self.0.recorder;
         if action == Action::Read && !recorder.records_reads() {
             return Ok(());
@@ -293,7 +297,7 @@ impl ShownCases {
     }
 
     /// Records the cases in `message` that the stream has not recorded recently. An error must end the stream.
-    pub fn record(&mut self, message: &dyn NamesCases) -> Result<(), Failure> {
+    pub fn record(&mut self, message: &dyn NamesCases) -> Result<()> {
         let shared = &self.audit.0;
         if !shared.rule.personal && shared.rule.spec.audit != AuditClass::Deliveries {
             return Ok(());
@@ -312,49 +316,49 @@ impl ShownCases {
     }
 }
 
-impl Backend {
+impl Call {
     /// Returns the offices whose cases the caller may read. A refusal is recorded as a denial.
-    pub fn scope(&self, context: &CallContext) -> Result<Scope, Failure> {
-        let caller = context.caller();
+    pub fn scope(&self) -> Result<Scope> {
+        let caller = self.caller();
         Scope::of(caller.kind, &caller.id, &self.query.world().directory)
-            .map(|scope| scope.through(context.through_office()))
-            .inspect_err(|failure| self.record_denial(context, failure.reason()))
+            .map(|scope| scope.through(self.context.through_office()))
+            .inspect_err(|failure| self.record_denial(failure.reason()))
     }
 
     /// Checks that `scope` covers `office`. A refusal is recorded as a denial.
-    pub fn check_scope(&self, context: &CallContext, scope: &Scope, office: &str) -> Result<(), Failure> {
-        scope.check(office).inspect_err(|failure| self.record_denial(context, failure.reason()))?;
-        context.audit.access_granted();
+    pub fn check_scope(&self, scope: &Scope, office: &str) -> Result<()> {
+        scope.check(office).inspect_err(|failure| self.record_denial(failure.reason()))?;
+        self.context.audit.access_granted();
         Ok(())
     }
 
     /// Names the personal data that a call reads. The call's record is written before the response leaves, and the response
     /// is withheld if that fails.
-    pub fn record_read(&self, context: &CallContext, subject: &str) -> Result<(), Failure> {
-        context.audit.note_read(subject)
+    pub fn record_read(&self, subject: &str) -> Result<()> {
+        self.context.audit.note_read(subject)
     }
 
     /// Does the same for a file, and names the cases that the file belongs to.
-    pub fn record_file_read(&self, context: &CallContext, id: FileId) -> Result<(), Failure> {
+    pub fn record_file_read(&self, id: FileId) -> Result<()> {
         // An office server's replica has no journal.
         if self.platform.office().is_none() {
             for case in self.blocking_read(|| self.query.snapshot()?.cases_of_file(id))? {
-                context.audit.note_cases(&case);
+                self.context.audit.note_cases(&case);
             }
         }
-        self.record_read(context, &id.entity().to_string())
+        self.record_read(&id.entity().to_string())
     }
 
     /// Records a denial. The adapter records every `PermissionDenied` refusal by itself, so a handler needs this only to add
     /// details or if it answers with another class of refusal.
-    pub fn record_denial(&self, context: &CallContext, reason: &str) {
-        context.audit.record_denial(reason);
+    pub fn record_denial(&self, reason: &str) {
+        self.context.audit.record_denial(reason);
     }
 
     /// Records an operation before it is carried out, in place of the call's own record. The operation is refused if it cannot
     /// be recorded.
-    pub fn record_operated(&self, context: &CallContext, subject: &str) -> Result<(), Failure> {
-        let audit = &context.audit;
+    pub fn record_operated(&self, subject: &str) -> Result<()> {
+        let audit = &self.context.audit;
         let action = audit.0.action.unwrap_or(Action::SettingsChanged);
         let mut notes = audit.0.notes.lock();
         notes.finished = true;

@@ -4,9 +4,9 @@ use super::grants::{Visibility, is_outside, outside_rights};
 use crate::{
     backend::Backend,
     blobs::known::{FileInfo, in_transit, unknown},
-    failure::Failure,
+    call::Call,
+    failure::Result,
     lookup::case_ref,
-    middleware::CallContext,
 };
 use okno_domain::{
     case::Case,
@@ -21,7 +21,7 @@ fn has_uploaded(caller: &Caller, file: &FileInfo) -> bool {
 
 impl Backend {
     /// Returns true if a portal or connector may download this file of the case.
-    pub(crate) fn gives_file(&self, caller: &Caller, case: &Case, id: FileId) -> Result<bool, Failure> {
+    pub(crate) fn gives_file(&self, caller: &Caller, case: &Case, id: FileId) -> Result<bool> {
         let world = self.query.world();
         let grant = outside_rights(caller, &world.directory);
         if self.visibility_of(caller, case, true) != Visibility::Shown
@@ -39,12 +39,7 @@ impl Backend {
 
     /// Returns true if one of a file's cases gives it to the caller, false if they withhold even the caller's own
     /// upload, and `None` if they say nothing. `named` is a case that the caller says holds the file, or empty.
-    pub(crate) fn cases_give_file(
-        &self,
-        caller: &Caller,
-        id: FileId,
-        named: &str,
-    ) -> Result<Option<bool>, Failure> {
+    pub(crate) fn cases_give_file(&self, caller: &Caller, id: FileId, named: &str) -> Result<Option<bool>> {
         // An office server's replica has no journal.
         if self.platform.office().is_some() {
             return Ok(None);
@@ -69,28 +64,25 @@ impl Backend {
         }
         Ok(verdict)
     }
+}
 
+impl Call {
     /// Like [`Self::file_readable`], for a call that discloses the file. Unlike a command that attaches an upload, it
     /// respects the cases that hold the same content.
-    pub(crate) async fn file_downloadable(
-        &self,
-        context: &CallContext,
-        id: FileId,
-        case: &str,
-    ) -> Result<FileInfo, Failure> {
-        let caller = context.caller();
+    pub(crate) async fn file_downloadable(&self, id: FileId, case: &str) -> Result<FileInfo> {
+        let caller = self.caller();
         if !is_outside(caller) {
-            return self.file_readable(context, id).await;
+            return self.file_readable(id).await;
         }
-        self.wait_for_readers(context, id).await?;
+        self.wait_for_readers(id).await?;
         match self.cases_give_file(caller, id, case)? {
-            None => self.file_readable(context, id).await,
+            None => self.file_readable(id).await,
             Some(true) => {
-                context.audit.access_granted();
+                self.context.audit.access_granted();
                 self.blocking_read(|| self.file_info(&id.0))?.ok_or_else(in_transit)
             }
             Some(false) => {
-                self.record_denial(context, "FILE_UNKNOWN");
+                self.record_denial("FILE_UNKNOWN");
                 Err(unknown())
             }
         }

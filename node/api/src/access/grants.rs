@@ -1,7 +1,12 @@
 //! Applies a caller's grant and role to its calls. The rules are in the domain (`okno_domain::grant` and `Case::reach`).
 
 use super::Rule;
-use crate::{backend::Backend, failure::Failure, lookup::case_unknown, middleware::CallContext};
+use crate::{
+    backend::Backend,
+    call::Call,
+    failure::{Failure, Result},
+    lookup::case_unknown,
+};
 use okno_domain::{
     case::{Case, InteragencyRequest, Reach},
     directory::Directory,
@@ -17,7 +22,7 @@ pub fn not_granted() -> Failure {
 }
 
 /// Checks that the caller's grant, if one limits it, allows the method.
-pub fn check_method(caller: &Caller, rule: &Rule, directory: &Directory) -> Result<(), Failure> {
+pub fn check_method(caller: &Caller, rule: &Rule, directory: &Directory) -> Result<()> {
     let rights = directory.rights(caller.kind.name(), &caller.id);
     if rights.is_none_or(|grant| grant.may_call(rule.spec)) { Ok(()) } else { Err(not_granted()) }
 }
@@ -105,24 +110,26 @@ impl Backend {
             Some(Reach::None) | None => false,
         }
     }
+}
 
+impl Call {
     /// Checks that the caller may work with the case. A refusal is recorded as a denial. A portal or connector cannot
     /// tell a case beyond its reach from one that does not exist.
-    pub fn check_case(&self, context: &CallContext, case: &Case) -> Result<(), Failure> {
-        match self.reach(context.caller(), case) {
+    pub fn check_case(&self, case: &Case) -> Result<()> {
+        match self.reach(self.caller(), case) {
             None => {
-                let scope = self.scope(context)?;
+                let scope = self.scope()?;
                 let own = case.reading_offices().find(|office| scope.covers(office));
-                self.check_scope(context, &scope, own.unwrap_or(&case.head().office))?;
+                self.check_scope(&scope, own.unwrap_or(&case.head().office))?;
             }
-            Some(Reach::Exchange | Reach::Whole) => context.audit.access_granted(),
+            Some(Reach::Exchange | Reach::Whole) => self.context.audit.access_granted(),
             Some(Reach::None | Reach::Progress) => {
-                self.record_denial(context, "CASE_UNKNOWN");
+                self.record_denial("CASE_UNKNOWN");
                 return Err(case_unknown());
             }
         }
         // Staff read a blocked case to settle the dispute. Outside systems do not.
-        if is_outside(context.caller()) {
+        if is_outside(self.caller()) {
             case.restrictions().expect_unblocked().map_err(Failure::Refused)?;
         }
         Ok(())
@@ -130,10 +137,10 @@ impl Backend {
 
     /// Checks that the grant of a portal or connector includes the office. Returns false if no grant limits the
     /// caller, so that the other rules decide.
-    pub(crate) fn check_granted_office(&self, context: &CallContext, office: &str) -> Result<bool, Failure> {
-        match outside_rights(context.caller(), &self.query.world().directory) {
+    pub(crate) fn check_granted_office(&self, office: &str) -> Result<bool> {
+        match outside_rights(self.caller(), &self.query.world().directory) {
             Some(grant) if !grant.covers_office(office) => {
-                self.record_denial(context, ACCESS_DENIED.code);
+                self.record_denial(ACCESS_DENIED.code);
                 Err(not_granted())
             }
             rights => Ok(rights.is_some()),
@@ -142,7 +149,7 @@ impl Backend {
 }
 
 /// Refuses a person whose role may not call the method. Other kinds of caller pass.
-pub fn check_role(caller: &Caller, method: &Method, directory: &Directory) -> Result<(), Failure> {
+pub fn check_role(caller: &Caller, method: &Method, directory: &Directory) -> Result<()> {
     match directory.person(&caller.id) {
         Some(person) if caller.kind == Kind::Operator && !method.admits(person.role) => {
             Err(Failure::Refused(refuse(ACCESS_DENIED).with("role", person.role.name())))

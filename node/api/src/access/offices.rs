@@ -1,6 +1,11 @@
 //! Keeps people, devices and office servers to their own offices, outside of cases (for those, see `scope`).
 
-use crate::{backend::Backend, failure::Failure, lookup::office_unknown, middleware::CallContext};
+use crate::{
+    call::Call,
+    failure::{Failure, Result},
+    lookup::office_unknown,
+    middleware::CallContext,
+};
 use okno_domain::{
     account::Holder,
     case::{self, Case},
@@ -93,70 +98,64 @@ fn office_of(
     })
 }
 
-impl Backend {
+impl Call {
     /// Checks that the caller may read this office's queue. Officers, heads and devices read that of their own
     /// offices, and administrators and auditors any. Call it after the read barrier, so that a recent
     /// assignment counts.
-    pub(crate) fn check_office(&self, context: &CallContext, office: &str) -> Result<(), Failure> {
-        self.check_granted_office(context, office)?;
-        if !sees_queue(context, &self.query.world().directory, office) {
-            return Err(self.foreign(
-                context,
-                office,
-                "Очередь другого офиса",
-                "the queue is another office's",
-            ));
+    pub(crate) fn check_office(&self, office: &str) -> Result<()> {
+        self.check_granted_office(office)?;
+        if !sees_queue(&self.context, &self.query.world().directory, office) {
+            return Err(self.foreign(office, "Очередь другого офиса", "the queue is another office's"));
         }
-        context.audit.access_granted();
+        self.context.audit.access_granted();
         Ok(())
     }
 
     /// Refuses a device that asks about another office. See [`sees_office`].
-    pub(crate) fn check_device(&self, context: &CallContext, office: &str) -> Result<(), Failure> {
-        if sees_office(context, &self.query.world().directory, office) {
+    pub(crate) fn check_device(&self, office: &str) -> Result<()> {
+        if sees_office(&self.context, &self.query.world().directory, office) {
             return Ok(());
         }
         let russian = "Устройство не закреплено за этим офисом: обратитесь к администратору";
-        Err(self.foreign(context, office, russian, "the device is not assigned to this office"))
+        Err(self.foreign(office, russian, "the device is not assigned to this office"))
     }
 
-    fn foreign(&self, context: &CallContext, office: &str, russian: &str, english: &str) -> Failure {
+    fn foreign(&self, office: &str, russian: &str, english: &str) -> Failure {
         let world = self.query.world();
         if world.directory.office(office).is_none() {
             return office_unknown(&world.directory, office);
         }
-        self.record_denial(context, OFFICE_FOREIGN.code);
+        self.record_denial(OFFICE_FOREIGN.code);
         Failure::refused(RefusalClass::PermissionDenied, OFFICE_FOREIGN.code, russian, english)
     }
 
     /// Refuses a person whose role is not one of `roles`. Other kinds of caller pass.
-    pub(crate) fn expect_role(&self, context: &CallContext, roles: &[Role]) -> Result<(), Failure> {
+    pub(crate) fn expect_role(&self, roles: &[Role]) -> Result<()> {
         let world = self.query.world();
-        let role = world.directory.person(&context.caller().id).map(|person| person.role);
-        if holder_of(context) != Some(Holder::Operator) || role.is_some_and(|role| roles.contains(&role)) {
+        let role = world.directory.person(&self.caller().id).map(|person| person.role);
+        if holder_of(&self.context) != Some(Holder::Operator)
+            || role.is_some_and(|role| roles.contains(&role))
+        {
             return Ok(());
         }
-        self.record_denial(context, ACCESS_DENIED.code);
+        self.record_denial(ACCESS_DENIED.code);
         Err(Failure::Refused(refuse(ACCESS_DENIED)))
     }
 
     /// Refuses a command that came through an office server and acts in another office. The leader checks only
     /// that the caller works there too.
-    pub(crate) async fn expect_reach(
-        &self,
-        context: &CallContext,
-        target: &EntityRef,
-        command: &AnyCommand,
-    ) -> Result<(), Failure> {
-        let (Some(own), Some(holder)) = (context.through_office(), holder_of(context)) else { return Ok(()) };
-        if self.query.world().directory.offices_of(holder, &context.caller().id) == [own] {
+    pub(crate) async fn expect_reach(&self, target: &EntityRef, command: &AnyCommand) -> Result<()> {
+        let (Some(own), Some(holder)) = (self.context.through_office(), holder_of(&self.context)) else {
+            return Ok(());
+        };
+        if self.query.world().directory.offices_of(holder, &self.caller().id) == [own] {
             return Ok(());
         }
-        self.read_barrier(context, None).await?;
+        self.read_barrier(None).await?;
         match self.blocking_read(|| office_of(&self.query.snapshot()?, own, target, command))? {
             Some(office) if office != own => {
                 let russian = "Через сервер офиса доступен только этот офис. Откройте страницы центра";
-                Err(self.foreign(context, &office, russian, "an office server reaches only its own office"))
+                Err(self.foreign(&office, russian, "an office server reaches only its own office"))
             }
             _ => Ok(()),
         }

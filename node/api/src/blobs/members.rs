@@ -4,7 +4,11 @@
 //! could never be repaired.
 
 use super::peers;
-use crate::{failure::Failure, middleware::CallContext, node_backend::NodeBackend};
+use crate::{
+    call::NodeWrite,
+    failure::{Failure, Result},
+    node_backend::NodeBackend,
+};
 use okno_domain::entity::RefusalClass;
 use okno_storage::members::MemberChange;
 use std::{
@@ -20,7 +24,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// The interval between polls of the learners.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-fn any_files(backend: &NodeBackend) -> Result<bool, Failure> {
+fn any_files(backend: &NodeBackend) -> Result<bool> {
     let first = backend.query.snapshot().and_then(|view| view.files_by_id(None, 1));
     Ok(first.map_err(|error| backend.storage_failure(error))?.1.is_some())
 }
@@ -51,12 +55,8 @@ pub async fn poll_learners(backend: &Arc<NodeBackend>) {
 
 /// Refuses to promote a learner that lacks files, and refuses to remove a voter unless a quorum of the
 /// remaining voters has all files.
-pub async fn check(
-    backend: &Arc<NodeBackend>,
-    context: &CallContext,
-    change: &MemberChange,
-) -> Result<(), Failure> {
-    let table = backend.cluster.members();
+pub async fn check(call: &NodeWrite, change: &MemberChange) -> Result<()> {
+    let table = call.node.cluster.members();
     let (nodes, needed, reason, russian): (Vec<u64>, usize, _, _) = match change {
         MemberChange::Promote { node_id } if table.learners().any(|id| id == *node_id) => {
             (vec![*node_id], 1, "LEARNER_BEHIND", "Узел ещё не получил все файлы")
@@ -68,15 +68,15 @@ pub async fn check(
         }
         _ => return Ok(()),
     };
-    let index = backend.query.applied().0;
-    if !any_files(backend)? {
+    let index = call.query.applied().0;
+    if !any_files(&call.node)? {
         return Ok(());
     }
-    let until = context.deadline.min(Instant::now() + CATCH_UP);
+    let until = call.context.deadline.min(Instant::now() + CATCH_UP);
     loop {
         let mut counts = Vec::new();
         for node in &nodes {
-            counts.push(peers::count(backend, *node));
+            counts.push(peers::count(&call.node, *node));
         }
         let counts = futures::future::join_all(counts).await;
         let behind: Vec<String> = (nodes.iter().zip(counts))

@@ -2,7 +2,12 @@
 //! bucket, and the caller only sees a delay.
 
 use super::{BlobStore, disk_failure, known::FileInfo, peers};
-use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
+use crate::{
+    backend::Backend,
+    call::Call,
+    failure::{Failure, Result},
+    node_backend::NodeBackend,
+};
 use bytes::Bytes;
 use okno_domain::file::{FileId, FileRef};
 use okno_storage::files::{CHUNK_BYTES, FileError, Reader};
@@ -13,7 +18,7 @@ use std::{
 };
 use tokio::sync::OwnedSemaphorePermit;
 
-/// The size of the largest file that [`Backend::read_file_bytes`] loads into memory.
+/// The size of the largest file that [`Call::read_file_bytes`] loads into memory.
 const IN_MEMORY_MAX: u64 = 16 * 1024 * 1024;
 
 /// Reads up to `limit` bytes, and at most one piece. Returns no bytes at the end of the file.
@@ -37,7 +42,7 @@ pub struct RangeReader {
 
 impl RangeReader {
     /// Starts a read at `offset`. A `length` of 0 reads to the end of the file.
-    pub fn new(backend: Arc<Backend>, info: FileInfo, offset: u64, length: u64) -> Result<Self, Failure> {
+    pub fn new(backend: Arc<Backend>, info: FileInfo, offset: u64, length: u64) -> Result<Self> {
         let size = info.file.size;
         if offset > size {
             return Err(Failure::field("offset", "дальше конца файла", &format!("expected at most {size}")));
@@ -52,7 +57,7 @@ impl RangeReader {
     }
 
     /// Returns the next piece, or `None` at the end of the range.
-    pub async fn next(&mut self) -> Result<Option<Bytes>, Failure> {
+    pub async fn next(&mut self) -> Result<Option<Bytes>> {
         if self.offset >= self.end {
             return Ok(None);
         }
@@ -68,7 +73,7 @@ impl RangeReader {
     }
 
     /// Reads the rest of the range into memory.
-    pub(crate) async fn read_all(mut self) -> Result<Vec<u8>, Failure> {
+    pub(crate) async fn read_all(mut self) -> Result<Vec<u8>> {
         let mut bytes = Vec::new();
         while let Some(piece) = self.next().await? {
             bytes.extend_from_slice(&piece);
@@ -76,7 +81,7 @@ impl RangeReader {
         Ok(bytes)
     }
 
-    async fn read(&mut self) -> Result<Result<Bytes, FileError>, Failure> {
+    async fn read(&mut self) -> Result<Result<Bytes, FileError>> {
         let (open, id, offset, end) = (self.reader.take(), self.info.file.id.0, self.offset, self.end);
         let read = self.backend.files.with_store(move |files| {
             Ok(open.map_or_else(|| files.read(&id), Ok).and_then(|mut reader| {
@@ -93,7 +98,7 @@ impl RangeReader {
 
 impl Backend {
     /// Verifies this node's replica, and fetches a new one if it is missing or damaged.
-    async fn ensure_intact(self: &Arc<Self>, info: &FileInfo) -> Result<(), Failure> {
+    async fn ensure_intact(self: &Arc<Self>, info: &FileInfo) -> Result<()> {
         let backend = NodeBackend::of(self).ok_or_else(super::known::not_here)?;
         let (id, size, holders) = (info.file.id.0, info.file.size, info.holders.clone());
         let guard = self.files.locks.acquire(&id).await;
@@ -113,23 +118,21 @@ impl Backend {
         };
         self.files.detached(work).await
     }
+}
 
+impl Call {
     /// Opens the decrypted content of a file that the caller may read. The handler must record the read in
     /// the audit log. The reader blocks, so use it in [`BlobStore::blocking`]. Damage in the middle of the
     /// replica fails this read, and the next read gets a repaired replica.
-    pub async fn read_file(
-        self: &Arc<Self>,
-        context: &CallContext,
-        id: FileId,
-    ) -> Result<(FileRef, PlainReader), Failure> {
-        let info = self.file_readable(context, id).await?;
+    pub async fn read_file(&self, id: FileId) -> Result<(FileRef, PlainReader)> {
+        let info = self.file_readable(id).await?;
         self.files.cold.touch(&id.0);
         let opened = self.files.with_store(move |files| Ok(files.read(&id.0))).await?;
         let reader = match opened {
             Ok(reader) if !self.files.missing.needs_repair(&id.0) => reader,
             _ => {
                 let repaired =
-                    tokio::time::timeout_at(context.deadline.into(), self.ensure_intact(&info)).await;
+                    tokio::time::timeout_at(self.context.deadline.into(), self.ensure_intact(&info)).await;
                 let pause = Duration::from_millis(200);
                 repaired.map_err(|_| {
                     Failure::not_applied("FILE_IN_WORK", pause, "the file is being fetched")
@@ -141,12 +144,8 @@ impl Backend {
     }
 
     /// Reads a whole file into memory, if the caller may read it and it is at most 16 MiB.
-    pub async fn read_file_bytes(
-        self: &Arc<Self>,
-        context: &CallContext,
-        id: FileId,
-    ) -> Result<(FileRef, Vec<u8>), Failure> {
-        let info = self.file_readable(context, id).await?;
+    pub async fn read_file_bytes(&self, id: FileId) -> Result<(FileRef, Vec<u8>)> {
+        let info = self.file_readable(id).await?;
         let file = info.file.clone();
         if file.size > IN_MEMORY_MAX {
             return Err(Failure::field(
@@ -155,7 +154,7 @@ impl Backend {
                 "expected a file of at most 16 MiB",
             ));
         }
-        Ok((file, RangeReader::new(self.clone(), info, 0, 0)?.read_all().await?))
+        Ok((file, RangeReader::new(self.backend.clone(), info, 0, 0)?.read_all().await?))
     }
 }
 

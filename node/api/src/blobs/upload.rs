@@ -7,7 +7,13 @@ use super::{
     known::{id_of, is_of_blanks},
     peers, unavailable,
 };
-use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
+use crate::{
+    backend::Backend,
+    call::Call,
+    failure::{Failure, Result},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+};
 use okno_domain::{
     command::Class,
     entity::{Refusal, RefusalClass},
@@ -77,7 +83,7 @@ impl Uploads {
     }
 
     /// Registers a new upload. Returns the key of the upload that was evicted to make room, if any.
-    fn begin(&mut self, name: UploadKey, caller: String) -> Result<Option<UploadKey>, Failure> {
+    fn begin(&mut self, name: UploadKey, caller: String) -> Result<Option<UploadKey>> {
         let own = || self.open.iter().filter(|(_, (owner, _))| *owner == caller);
         let oldest = own().min_by_key(|(_, (_, at))| *at).map(|(name, _)| *name);
         let dropped = oldest.filter(|_| own().count() >= PER_CALLER_MAX);
@@ -175,7 +181,7 @@ fn incomplete(received: u64) -> Failure {
     )
 }
 
-fn try_permit(permits: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Failure> {
+fn try_permit(permits: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit> {
     let permit = permits.clone().try_acquire_owned();
     permit.map_err(|_| Failure::exhausted("OVERLOADED", "too many files are being written"))
 }
@@ -192,7 +198,7 @@ fn in_progress() -> Failure {
 impl BlobStore {
     /// Checks the size limit. An office server has already accepted its files under the default limit, so
     /// they pass even if this node's limit is lower. The virus scanner's limit applies to all.
-    fn check_size_from(&self, context: &CallContext, size: u64) -> Result<(), Failure> {
+    fn check_size_from(&self, context: &CallContext, size: u64) -> Result<()> {
         let accepted = is_from_office(context) && size <= FilesSection::default().file_bytes_max.as_u64();
         if !accepted {
             self.check_size(size)?;
@@ -200,7 +206,7 @@ impl BlobStore {
         self.check_scannable(size)
     }
 
-    fn check_size(&self, size: u64) -> Result<(), Failure> {
+    fn check_size(&self, size: u64) -> Result<()> {
         let limit = self.settings.file_bytes_max.as_u64();
         if size <= limit {
             return Ok(());
@@ -216,7 +222,7 @@ impl BlobStore {
     }
 
     /// Stores a complete file under its id on this node's disk, and pins it against removal by the sweep.
-    async fn store_locally(&self, whole: CompleteFile) -> Result<(), Failure> {
+    async fn store_locally(&self, whole: CompleteFile) -> Result<()> {
         let _turn = self.locks.acquire(whole.id()).await;
         self.pin(whole.id());
         self.with_store(move |files| files.store(whole)).await
@@ -245,44 +251,9 @@ impl Write for Sink {
 }
 
 impl Backend {
-    async fn upload_of(
-        &self,
-        context: &CallContext,
-        upload: &v1::Upload,
-    ) -> Result<(UploadKey, Reader), Failure> {
-        if upload.id.is_empty() || upload.id.len() > 128 {
-            return Err(Failure::field("upload.id", "от 1 до 128 байт", "expected 1 to 128 bytes"));
-        }
-        if upload.name.len() > 1_024 {
-            return Err(Failure::field("upload.name", "слишком длинное имя", "expected at most 1,024 bytes"));
-        }
-        self.require_level(context, level::DOCUMENTS).await?;
-        let reader = match self.uploader(context, &upload.office) {
-            Ok(reader) => reader,
-            // This node may not have applied the person's record yet.
-            Err(_) => self
-                .read_barrier(context, None)
-                .await
-                .and_then(|()| self.uploader(context, &upload.office))?,
-        };
-        if is_of_blanks(&reader) {
-            self.require_level(context, level::SERVICES).await?;
-            blanks::check_size(upload.size)?;
-        }
-        self.files.check_size_from(context, upload.size)?;
-        let office = if let Reader::Office(office) = &reader { office.as_str() } else { "" };
-        let name = Sha256::digest(format!("{}\0{office}\0{}", context.caller().principal, upload.id));
-        Ok((name.into(), reader))
-    }
-
     /// Checks the daily upload quota. In strict mode, the unfinished uploads on this node count too, and an open upload
     /// reserves its size.
-    async fn check_daily_quota(
-        self: &Arc<Self>,
-        name: UploadKey,
-        reader: &Reader,
-        size: u64,
-    ) -> Result<(), Failure> {
+    async fn check_daily_quota(self: &Arc<Self>, name: UploadKey, reader: &Reader, size: u64) -> Result<()> {
         let (backend, owner) = (self.clone(), reader.clone());
         let uploaded = self.files.blocking(move || backend.uploaded_today(&owner)).await?;
         let (uploaded, limit) = (
@@ -313,15 +284,134 @@ impl Backend {
         Err(refusal(RefusalClass::FailedPrecondition, "FILES_DAY_FULL", texts, &facts))
     }
 
-    /// Writes one piece of an upload. Returns the number of bytes of the upload that this node has.
-    pub async fn upload_piece(
+    async fn whole_upload(
         self: &Arc<Self>,
-        context: &CallContext,
-        piece: v1::UploadPieceRequest,
-    ) -> Result<u64, Failure> {
+        name: UploadKey,
+        reader: &Reader,
+        request: &v1::FinishUploadRequest,
+    ) -> Result<CompleteFile> {
+        let size = request.upload.as_ref().map_or(0, |upload| upload.size);
+        self.files.check_space(false)?;
+        self.check_daily_quota(name, reader, size).await?;
+        let whole = self.files.with_store(move |files| {
+            if !files.has_partial(&name) {
+                return Ok(Err(0));
+            }
+            let partial = files.partial(&name)?;
+            if partial.size() != size {
+                return Ok(Err(if partial.size() < size { partial.size() } else { 0 }));
+            }
+            match partial.finish() {
+                Err(FileError::Damaged(_)) => Ok(Err(files.partial(&name)?.size())),
+                other => other.map(Ok),
+            }
+        });
+        whole.await?.map_err(incomplete)
+    }
+
+    /// Replicates a file from this node's disk to a quorum. An office server notes it for later upload
+    /// instead. Call it on the file threads.
+    async fn replicate(self: &Arc<Self>, file: FileRef) -> Result<Replicated> {
+        let (id, began) = (file.id.0, Instant::now());
+        {
+            let _turn = self.files.locks.acquire(&id).await;
+            self.files.pin(&id);
+            if !self.files.with_store(move |files| Ok(files.has(&id))).await? {
+                return Err(incomplete(0));
+            }
+            if let Some(notes) = &self.files.notes {
+                self.files.note(notes, &file, self.platform.now_ms()).await?;
+                return Ok(Replicated { holders: Vec::new(), file, began });
+            }
+        }
+        let node = NodeBackend::of(self).ok_or_else(super::known::not_here)?;
+        Ok(Replicated { holders: peers::replicate(&node, id, file.size).await?, file, began })
+    }
+
+    async fn commit_file(&self, deadline: Instant, replicated: &Replicated, reader: Reader) -> Result<u64> {
+        let FileRef { id, size, media, pages, .. } = replicated.file;
+        let until = deadline.min(replicated.began + self.files.pin_duration() / 2);
+        let within = until.checked_duration_since(Instant::now()).ok_or_else(in_progress)?;
+        let facts = FileInfo { size, media, pages, holders: replicated.holders.clone() };
+        let command = AnyCommand::File(file::Command::Stored { facts, reader });
+        match self.internal_command(id.entity(), command, "", within).await {
+            CallResult::Done { index, .. } => Ok(index),
+            CallResult::Refused(refusal) => Err(Failure::Refused(refusal)),
+            CallResult::NotApplied { reason, retry_after_ms } => {
+                Err(crate::backend::not_applied(reason, retry_after_ms))
+            }
+            CallResult::Unknown { reason } => Err(Failure::Unknown { reason }),
+        }
+    }
+
+    /// Stores a generated file for a reader, without checking any caller.
+    pub(crate) async fn store_for(
+        self: &Arc<Self>,
+        (reader, deadline): (Reader, Instant),
+        name: &str,
+        media: Media,
+        pages: u32,
+        write: impl FnOnce(&mut dyn Write) -> Result<()> + Send + 'static,
+    ) -> Result<FileRef> {
+        self.files.check_space(false)?;
+        let (backend, name, permit) = (self.clone(), plain_name(name), try_permit(&self.files.generating)?);
+        let work = async move {
+            let (_permit, blobs) = (permit, backend.files.clone());
+            let made = backend.files.blocking(move || {
+                let (files, draft): (_, UploadKey) = (blobs.store()?, rand::random());
+                let partial = files.partial(&draft).map_err(disk_failure)?;
+                let mut sink = Sink { partial, limit: blobs.settings.file_bytes_max.as_u64() };
+                let written = write(&mut sink);
+                let written = if sink.limit == 0 { blobs.check_size(u64::MAX) } else { written };
+                let whole = written.and_then(|()| sink.partial.finish().map_err(disk_failure));
+                whole.inspect_err(|_| drop(files.forget_partial(&draft)))
+            });
+            let whole = made.await??;
+            let file = FileRef { id: FileId(*whole.id()), size: whole.size(), media, pages, name };
+            backend.files.store_locally(whole).await?;
+            backend.replicate(file).await
+        };
+        let replicated =
+            timeout_at(deadline.into(), self.files.detached(work)).await.map_err(|_| in_progress())??;
+        match self.commit_file(deadline, &replicated, reader).await {
+            Ok(_) => Ok(replicated.file),
+            // The caller's own command has not started, so a retry is safe. An unreferenced file expires by
+            // itself.
+            Err(Failure::Unknown { reason }) => Err(unavailable(reason)),
+            Err(failure) => Err(failure),
+        }
+    }
+}
+
+impl Call {
+    async fn upload_of(&self, upload: &v1::Upload) -> Result<(UploadKey, Reader)> {
+        if upload.id.is_empty() || upload.id.len() > 128 {
+            return Err(Failure::field("upload.id", "от 1 до 128 байт", "expected 1 to 128 bytes"));
+        }
+        if upload.name.len() > 1_024 {
+            return Err(Failure::field("upload.name", "слишком длинное имя", "expected at most 1,024 bytes"));
+        }
+        self.require_level(level::DOCUMENTS).await?;
+        let reader = match self.uploader(&upload.office) {
+            Ok(reader) => reader,
+            // This node may not have applied the person's record yet.
+            Err(_) => self.read_barrier(None).await.and_then(|()| self.uploader(&upload.office))?,
+        };
+        if is_of_blanks(&reader) {
+            self.require_level(level::SERVICES).await?;
+            blanks::check_size(upload.size)?;
+        }
+        self.files.check_size_from(&self.context, upload.size)?;
+        let office = if let Reader::Office(office) = &reader { office.as_str() } else { "" };
+        let name = Sha256::digest(format!("{}\0{office}\0{}", self.caller().principal, upload.id));
+        Ok((name.into(), reader))
+    }
+
+    /// Writes one piece of an upload. Returns the number of bytes of the upload that this node has.
+    pub async fn upload_piece(&self, piece: v1::UploadPieceRequest) -> Result<u64> {
         let v1::UploadPieceRequest { upload, offset, data } = piece;
         let (upload, blobs) = (upload.unwrap_or_default(), &self.files);
-        let (name, reader) = self.upload_of(context, &upload).await?;
+        let (name, reader) = self.upload_of(&upload).await?;
         let end = offset.saturating_add(data.len() as u64);
         if data.len() > PIECE_MAX || (upload.size > 0 && end > upload.size) {
             return Err(Failure::field(
@@ -330,9 +420,9 @@ impl Backend {
                 "expected at most 512 KiB, and nothing beyond the file's size",
             ));
         }
-        blobs.check_size_from(context, end)?;
+        blobs.check_size_from(&self.context, end)?;
         let permit = try_permit(&blobs.writes)?;
-        let guard = timeout_at(context.deadline.into(), blobs.locks.acquire(&name))
+        let guard = timeout_at(self.context.deadline.into(), blobs.locks.acquire(&name))
             .await
             .map_err(|_| in_progress())?;
         let size = upload.size.max(end);
@@ -347,7 +437,7 @@ impl Backend {
                     return Ok(0);
                 }
             }
-            let dropped = blobs.uploads.lock().begin(name, context.caller().principal.to_string())?;
+            let dropped = blobs.uploads.lock().begin(name, self.caller().principal.to_string())?;
             if let Some(dropped) = dropped {
                 blobs.with_store(move |files| files.forget_partial(&dropped)).await?;
             }
@@ -376,45 +466,39 @@ impl Backend {
 
     /// Checks, replicates and commits an uploaded file. `request` must have its `meta` removed. Returns the
     /// file and the index of its commit.
-    pub async fn finish_upload(
-        self: &Arc<Self>,
-        context: &CallContext,
-        request: v1::FinishUploadRequest,
-    ) -> Result<(FileRef, u64), Failure> {
+    pub async fn finish_upload(&self, request: v1::FinishUploadRequest) -> Result<(FileRef, u64)> {
         let upload = request.upload.clone().unwrap_or_default();
-        let (name, reader) = self.upload_of(context, &upload).await?;
+        let (name, reader) = self.upload_of(&upload).await?;
         if upload.size == 0 {
             return Err(scan_failure(okno_scans::Refusal::Empty.into()));
         }
-        let (backend, owner, call) = (self.clone(), reader.clone(), context.clone());
-        let caller: UploadKey = Sha256::digest(context.caller().principal.as_bytes()).into();
+        let (call, owner) = (self.clone(), reader.clone());
+        let caller: UploadKey = Sha256::digest(self.caller().principal.as_bytes()).into();
         let replicating = async {
             let guard = self.files.locks.acquire(&name).await;
             let permit = try_permit(&self.files.finishes)?;
             let work = async move {
                 let _held = (guard, permit);
-                backend.replicate_upload(name, (&caller, &call), &owner, &request).await
+                call.replicate_upload(name, &caller, &owner, &request).await
             };
             self.files.detached(work).await
         };
-        let until = context.deadline.checked_sub(COMMIT_LEAD).unwrap_or(context.deadline);
+        let until = self.context.deadline.checked_sub(COMMIT_LEAD).unwrap_or(self.context.deadline);
         let replicated = timeout_at(until.into(), replicating).await.map_err(|_| in_progress())??;
-        let index = self.commit_file(context.deadline, &replicated, reader).await?;
+        let index = self.commit_file(self.context.deadline, &replicated, reader).await?;
         self.files.metrics.uploaded.fetch_add(1, Relaxed);
         self.files.metrics.uploaded_bytes.fetch_add(replicated.file.size, Relaxed);
         Ok((replicated.file, index))
     }
 
     /// Draws the first page of an upload that is complete and not checked yet.
-    pub async fn preview_upload(
-        self: &Arc<Self>,
-        context: &CallContext,
-        request: v1::FinishUploadRequest,
-    ) -> Result<Vec<u8>, Failure> {
-        let (name, reader) = self.upload_of(context, &request.upload.clone().unwrap_or_default()).await?;
-        let caller: UploadKey = Sha256::digest(context.caller().principal.as_bytes()).into();
-        let (backend, held) =
-            (self.clone(), (self.files.locks.acquire(&name).await, try_permit(&self.files.finishes)?));
+    pub async fn preview_upload(&self, request: v1::FinishUploadRequest) -> Result<Vec<u8>> {
+        let (name, reader) = self.upload_of(&request.upload.clone().unwrap_or_default()).await?;
+        let caller: UploadKey = Sha256::digest(self.caller().principal.as_bytes()).into();
+        let (backend, held) = (
+            self.backend.clone(),
+            (self.files.locks.acquire(&name).await, try_permit(&self.files.finishes)?),
+        );
         let work = async move {
             let (blobs, whole) = (&backend.files, backend.whole_upload(name, &reader, &request).await?);
             let _held = (held, blobs.locks.acquire(&caller).await, blobs.recognising.acquire().await);
@@ -426,81 +510,7 @@ impl Backend {
         self.files.detached(work).await
     }
 
-    /// Checks an upload and replicates it to a quorum, resuming where an earlier call stopped. The caller
-    /// must hold the upload's lock.
-    async fn replicate_upload(
-        self: &Arc<Self>,
-        name: UploadKey,
-        (caller, context): (&UploadKey, &CallContext),
-        reader: &Reader,
-        request: &v1::FinishUploadRequest,
-    ) -> Result<Replicated, Failure> {
-        let blobs = &self.files;
-        let note = |outcome| blobs.uploads.lock().record_outcome(name, request, outcome);
-        let before = blobs.uploads.lock().outcome(&name, request);
-        let file = match before {
-            Some(Outcome::Refused(failure)) => return Err(failure),
-            Some(Outcome::Replicated(replicated))
-                if replicated.began.elapsed() < blobs.pin_duration() / 4 =>
-            {
-                return Ok(replicated);
-            }
-            Some(Outcome::Stored(file) | Outcome::Replicated(Replicated { file, .. })) => file,
-            None => {
-                let whole = self.whole_upload(name, reader, request).await?;
-                let recognised = {
-                    // One file per caller at a time, so that slow files delay only their sender.
-                    let _one_of_each = blobs.locks.acquire(caller).await;
-                    self.recognise(&whole, request, context).await
-                };
-                match recognised {
-                    Ok(file) => blobs.store_locally(whole).await.map(|()| file)?,
-                    Err(failure @ Failure::Refused(_)) => {
-                        blobs.with_store(move |files| files.forget_partial(&name)).await?;
-                        note(Outcome::Refused(failure.clone()));
-                        return Err(failure);
-                    }
-                    Err(failure) => return Err(failure),
-                }
-            }
-        };
-        note(Outcome::Stored(file.clone()));
-        let replicated = self.replicate(file).await?;
-        note(Outcome::Replicated(replicated.clone()));
-        Ok(replicated)
-    }
-
-    async fn whole_upload(
-        self: &Arc<Self>,
-        name: UploadKey,
-        reader: &Reader,
-        request: &v1::FinishUploadRequest,
-    ) -> Result<CompleteFile, Failure> {
-        let size = request.upload.as_ref().map_or(0, |upload| upload.size);
-        self.files.check_space(false)?;
-        self.check_daily_quota(name, reader, size).await?;
-        let whole = self.files.with_store(move |files| {
-            if !files.has_partial(&name) {
-                return Ok(Err(0));
-            }
-            let partial = files.partial(&name)?;
-            if partial.size() != size {
-                return Ok(Err(if partial.size() < size { partial.size() } else { 0 }));
-            }
-            match partial.finish() {
-                Err(FileError::Damaged(_)) => Ok(Err(files.partial(&name)?.size())),
-                other => other.map(Ok),
-            }
-        });
-        whole.await?.map_err(incomplete)
-    }
-
-    async fn recognise(
-        &self,
-        whole: &CompleteFile,
-        request: &v1::FinishUploadRequest,
-        context: &CallContext,
-    ) -> Result<FileRef, Failure> {
+    async fn recognise(&self, whole: &CompleteFile, request: &v1::FinishUploadRequest) -> Result<FileRef> {
         let id = FileId(*whole.id());
         if !request.sha256.is_empty() && id_of(&request.sha256).ok() != Some(id.0) {
             let texts = (
@@ -514,8 +524,8 @@ impl Backend {
                 &[("found", id.to_string())],
             ));
         }
-        self.check_for_viruses(context, FileId(*whole.id()), whole.read().map_err(disk_failure)?).await?;
-        let (blobs, from_office) = (&self.files, is_from_office(context));
+        self.check_for_viruses(FileId(*whole.id()), whole.read().map_err(disk_failure)?).await?;
+        let (blobs, from_office) = (&self.files, is_from_office(&self.context));
         let name = request.upload.as_ref().map(|upload| upload.name.clone()).unwrap_or_default();
         // Accept a form that an office server printed offline as HTML, without type detection. The server is
         // already trusted with its office's history.
@@ -529,7 +539,7 @@ impl Backend {
         let _place = blobs.recognising.acquire().await.map_err(|_| super::task_aborted())?;
         let found = blobs.blocking(move || worker.recognise(&file_name, others, plain)).await?;
         // Office servers and connectors pass on files that were already accepted, and nobody can act on their refusal.
-        let is_relayed = from_office || context.caller().kind == okno_infra::identity::Kind::Connector;
+        let is_relayed = from_office || self.caller().kind == okno_infra::identity::Kind::Connector;
         let found = match found {
             Err(Refused(why @ (Why::MissingProgram { .. } | Why::UnfitDecoder { .. }))) if is_relayed => {
                 return Err(unavailable(why.to_string()));
@@ -555,7 +565,7 @@ impl Backend {
             Kind::Xml => Media::Xml,
             Kind::Other => Media::Other,
         };
-        let (media, pages) = match self.require_level(context, media.level()).await {
+        let (media, pages) = match self.require_level(media.level()).await {
             Ok(()) => (media, found.pages),
             // Nodes of the previous release cannot read the newer picture types.
             Err(Failure::Refused(_)) if others == Others::Taken => (Media::Other, 0),
@@ -564,115 +574,78 @@ impl Backend {
         Ok(FileRef { id, size: whole.size(), media, pages, name: plain_name(&name) })
     }
 
-    /// Replicates a file from this node's disk to a quorum. An office server notes it for later upload
-    /// instead. Call it on the file threads.
-    async fn replicate(self: &Arc<Self>, file: FileRef) -> Result<Replicated, Failure> {
-        let (id, began) = (file.id.0, Instant::now());
-        {
-            let _turn = self.files.locks.acquire(&id).await;
-            self.files.pin(&id);
-            if !self.files.with_store(move |files| Ok(files.has(&id))).await? {
-                return Err(incomplete(0));
-            }
-            if let Some(notes) = &self.files.notes {
-                self.files.note(notes, &file, self.platform.now_ms()).await?;
-                return Ok(Replicated { holders: Vec::new(), file, began });
-            }
-        }
-        let node = NodeBackend::of(self).ok_or_else(super::known::not_here)?;
-        Ok(Replicated { holders: peers::replicate(&node, id, file.size).await?, file, began })
-    }
-
-    async fn commit_file(
-        &self,
-        deadline: Instant,
-        replicated: &Replicated,
-        reader: Reader,
-    ) -> Result<u64, Failure> {
-        let FileRef { id, size, media, pages, .. } = replicated.file;
-        let until = deadline.min(replicated.began + self.files.pin_duration() / 2);
-        let within = until.checked_duration_since(Instant::now()).ok_or_else(in_progress)?;
-        let facts = FileInfo { size, media, pages, holders: replicated.holders.clone() };
-        let command = AnyCommand::File(file::Command::Stored { facts, reader });
-        match self.internal_command(id.entity(), command, "", within).await {
-            CallResult::Done { index, .. } => Ok(index),
-            CallResult::Refused(refusal) => Err(Failure::Refused(refusal)),
-            CallResult::NotApplied { reason, retry_after_ms } => {
-                Err(crate::backend::not_applied(reason, retry_after_ms))
-            }
-            CallResult::Unknown { reason } => Err(Failure::Unknown { reason }),
-        }
-    }
-
     /// Stores a file that the node has generated for an office. The file is on a quorum and committed when
     /// this returns. Access must have been checked already. If `office` is empty, the file belongs to the
     /// calling portal or connector.
     pub async fn store_file(
-        self: &Arc<Self>,
-        context: &CallContext,
+        &self,
         office: &str,
         name: &str,
         media: Media,
         bytes: impl AsRef<[u8]> + Send + 'static,
-    ) -> Result<FileRef, Failure> {
+    ) -> Result<FileRef> {
         let write = move |to: &mut dyn Write| {
             to.write_all(bytes.as_ref()).map_err(|error| disk_failure(error.into()))
         };
-        self.store_file_from(context, office, name, media, 0, write).await
+        self.store_file_from(office, name, media, 0, write).await
     }
 
     /// Stores a generated file like [`Self::store_file`], but streams its content from `write`, which runs on
     /// a thread that may block.
     pub async fn store_file_from(
-        self: &Arc<Self>,
-        context: &CallContext,
+        &self,
         office: &str,
         name: &str,
         media: Media,
         pages: u32,
-        write: impl FnOnce(&mut dyn Write) -> Result<(), Failure> + Send + 'static,
-    ) -> Result<FileRef, Failure> {
-        self.require_level(context, level::DOCUMENTS).await?;
-        let reader =
-            if office.is_empty() { self.uploader(context, "")? } else { Reader::Office(office.to_owned()) };
-        self.store_for((reader, context.deadline), name, media, pages, write).await
+        write: impl FnOnce(&mut dyn Write) -> Result<()> + Send + 'static,
+    ) -> Result<FileRef> {
+        self.require_level(level::DOCUMENTS).await?;
+        let reader = if office.is_empty() { self.uploader("")? } else { Reader::Office(office.to_owned()) };
+        self.store_for((reader, self.context.deadline), name, media, pages, write).await
     }
 
-    /// Stores a generated file for a reader, without checking any caller.
-    pub(crate) async fn store_for(
-        self: &Arc<Self>,
-        (reader, deadline): (Reader, Instant),
-        name: &str,
-        media: Media,
-        pages: u32,
-        write: impl FnOnce(&mut dyn Write) -> Result<(), Failure> + Send + 'static,
-    ) -> Result<FileRef, Failure> {
-        self.files.check_space(false)?;
-        let (backend, name, permit) = (self.clone(), plain_name(name), try_permit(&self.files.generating)?);
-        let work = async move {
-            let (_permit, blobs) = (permit, backend.files.clone());
-            let made = backend.files.blocking(move || {
-                let (files, draft): (_, UploadKey) = (blobs.store()?, rand::random());
-                let partial = files.partial(&draft).map_err(disk_failure)?;
-                let mut sink = Sink { partial, limit: blobs.settings.file_bytes_max.as_u64() };
-                let written = write(&mut sink);
-                let written = if sink.limit == 0 { blobs.check_size(u64::MAX) } else { written };
-                let whole = written.and_then(|()| sink.partial.finish().map_err(disk_failure));
-                whole.inspect_err(|_| drop(files.forget_partial(&draft)))
-            });
-            let whole = made.await??;
-            let file = FileRef { id: FileId(*whole.id()), size: whole.size(), media, pages, name };
-            backend.files.store_locally(whole).await?;
-            backend.replicate(file).await
+    /// Checks an upload and replicates it to a quorum, resuming where an earlier call stopped. The caller
+    /// must hold the upload's lock.
+    async fn replicate_upload(
+        &self,
+        name: UploadKey,
+        caller: &UploadKey,
+        reader: &Reader,
+        request: &v1::FinishUploadRequest,
+    ) -> Result<Replicated> {
+        let blobs = &self.files;
+        let note = |outcome| blobs.uploads.lock().record_outcome(name, request, outcome);
+        let before = blobs.uploads.lock().outcome(&name, request);
+        let file = match before {
+            Some(Outcome::Refused(failure)) => return Err(failure),
+            Some(Outcome::Replicated(replicated))
+                if replicated.began.elapsed() < blobs.pin_duration() / 4 =>
+            {
+                return Ok(replicated);
+            }
+            Some(Outcome::Stored(file) | Outcome::Replicated(Replicated { file, .. })) => file,
+            None => {
+                let whole = self.whole_upload(name, reader, request).await?;
+                let recognised = {
+                    // One file per caller at a time, so that slow files delay only their sender.
+                    let _one_of_each = blobs.locks.acquire(caller).await;
+                    self.recognise(&whole, request).await
+                };
+                match recognised {
+                    Ok(file) => blobs.store_locally(whole).await.map(|()| file)?,
+                    Err(failure @ Failure::Refused(_)) => {
+                        blobs.with_store(move |files| files.forget_partial(&name)).await?;
+                        note(Outcome::Refused(failure.clone()));
+                        return Err(failure);
+                    }
+                    Err(failure) => return Err(failure),
+                }
+            }
         };
-        let replicated =
-            timeout_at(deadline.into(), self.files.detached(work)).await.map_err(|_| in_progress())??;
-        match self.commit_file(deadline, &replicated, reader).await {
-            Ok(_) => Ok(replicated.file),
-            // The caller's own command has not started, so a retry is safe. An unreferenced file expires by
-            // itself.
-            Err(Failure::Unknown { reason }) => Err(unavailable(reason)),
-            Err(failure) => Err(failure),
-        }
+        note(Outcome::Stored(file.clone()));
+        let replicated = self.replicate(file).await?;
+        note(Outcome::Replicated(replicated.clone()));
+        Ok(replicated)
     }
 }

@@ -7,7 +7,10 @@ use super::{
     task_aborted,
     upload::format_size,
 };
-use crate::{backend::Backend, failure::Failure, middleware::CallContext};
+use crate::{
+    call::Call,
+    failure::{Failure, Result},
+};
 use okno_domain::{entity::RefusalClass, file::FileId};
 use okno_infra::alarms::kinds;
 use okno_settings::InvalidSetting;
@@ -48,7 +51,7 @@ pub fn check_settings(files: &FilesSection) -> Result<(), InvalidSetting> {
 
 impl BlobStore {
     /// Refuses a file that is too large to be scanned.
-    pub(super) fn check_scannable(&self, size: u64) -> Result<(), Failure> {
+    pub(super) fn check_scannable(&self, size: u64) -> Result<()> {
         let limit = self.settings.scanner_bytes_max.as_u64();
         if self.settings.scanner.is_none() || size <= limit {
             return Ok(());
@@ -90,14 +93,13 @@ impl BlobStore {
     }
 }
 
-impl Backend {
+impl Call {
     /// Refuses a file unless the scanner finds it clean. An infected file is recorded in the audit trail.
     pub(crate) async fn check_for_viruses(
         &self,
-        context: &CallContext,
         id: FileId,
         content: impl Read + Send + 'static,
-    ) -> Result<(), Failure> {
+    ) -> Result<()> {
         let blobs = &self.files;
         let Some(address) = &blobs.settings.scanner else { return Ok(()) };
         let _place = blobs.virus_check.scans.acquire().await.map_err(|_| task_aborted())?;
@@ -105,7 +107,7 @@ impl Backend {
         match blobs.scan(address, content).await {
             Some(Verdict::Clean) => Ok(()),
             Some(Verdict::Infected(name)) => {
-                self.record_denial(context, &format!("FILE_INFECTED {name} sha256={id}"));
+                self.record_denial(&format!("FILE_INFECTED {name} sha256={id}"));
                 Err(Failure::refused(
                     RefusalClass::InvalidArgument,
                     "FILE_INFECTED",

@@ -1,6 +1,7 @@
 //! The methods of `okno.v1` as types. `build.rs` generates the implementations from the contract, so a handler's request type
 //! determines its path, its response type and its streaming mode.
 
+use crate::call::ReadCall;
 use okno_domain::method::Method;
 use okno_proto::v1;
 use uuid::Uuid;
@@ -23,6 +24,8 @@ pub trait Rpc: prost::Message + NamesCases + Default + 'static {
     /// The HTTP/2 path, such as `/okno.v1.CaseService/GetCase`.
     const PATH: &'static str = Self::METHOD.path;
     type Response: prost::Message + NamesCases + 'static;
+    /// The form in which the handler takes the call `C`: a [`ReadCall`] if the request has `ReadOptions`.
+    type Call<C>: From<C>;
 }
 
 /// A method with one request and one response.

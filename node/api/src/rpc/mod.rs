@@ -3,13 +3,16 @@
 //! A handler is a plain `async fn`. Its request type selects the method (see [`methods`]), and its first parameter decides
 //! where it can run:
 //!
-//! - A handler that takes `Arc<Backend>` is registered with [`Routes::offline`]. Nodes serve it, and so does an office server
+//! - A handler that takes a [`Call`] is registered with [`Routes::offline`]. Nodes serve it, and so does an office server
 //!   that works offline.
-//! - A handler that takes `Arc<NodeBackend>` is registered with [`Routes::online`]. Only nodes serve it, because an office
+//! - A handler that takes a `NodeCall` is registered with [`Routes::online`]. Only nodes serve it, because an office
 //!   server has no `NodeBackend`.
+//!
+//! [`crate::call`] lists the forms of both for reads and writes.
 
 mod adapter;
 mod codec;
+mod handler;
 pub mod methods;
 pub(crate) mod violations;
 
@@ -17,12 +20,13 @@ pub(crate) use adapter::Unframed;
 
 use self::{
     adapter::{Adapter, Endpoint},
+    handler::{Handler, Host},
     methods::{Duplex, Rpc, ServerStream, Unary, Write},
 };
 use crate::{
     backend::{Backend, WriteRequest},
+    call::{Call, WriteCall},
     failure::Failure,
-    middleware::CallContext,
     node_backend::NodeBackend,
 };
 use futures::{
@@ -56,12 +60,22 @@ impl Routes {
 
     /// Starts a group of handlers that nodes and offline office servers both serve.
     pub fn offline(&mut self) -> Group<'_, Arc<Backend>> {
-        Group { state: Some(self.backend.clone()), adapter: self.adapter, endpoints: &mut self.endpoints }
+        Group {
+            host: Some(self.backend.clone()),
+            state: (),
+            adapter: self.adapter,
+            endpoints: &mut self.endpoints,
+        }
     }
 
     /// Starts a group of handlers that need the cluster. An office server skips them.
     pub fn online(&mut self) -> Group<'_, Arc<NodeBackend>> {
-        Group { state: NodeBackend::of(&self.backend), adapter: self.adapter, endpoints: &mut self.endpoints }
+        Group {
+            host: NodeBackend::of(&self.backend),
+            state: (),
+            adapter: self.adapter,
+            endpoints: &mut self.endpoints,
+        }
     }
 
     /// Returns the methods of the contract whose handlers disagree with the registry: a node serves all methods, and an
@@ -79,22 +93,19 @@ impl Routes {
     }
 }
 
-/// Registers handlers whose first parameter has the type `S`.
-pub struct Group<'a, S> {
+/// Registers handlers that run on the backend `H`, with the feature's state `S`.
+pub struct Group<'a, H, S = ()> {
     /// `None` if this program does not serve the group.
-    state: Option<S>,
+    host: Option<H>,
+    state: S,
     adapter: Adapter,
     endpoints: &'a mut Endpoints,
 }
 
-impl<'a, S: Clone + Send + Sync + 'static> Group<'a, S> {
-    /// Adds a feature's own state: the handlers' first parameter becomes a pair of the backend and `extra`.
-    pub fn with<T>(self, extra: T) -> Group<'a, (S, T)> {
-        Group {
-            state: self.state.map(|state| (state, extra)),
-            adapter: self.adapter,
-            endpoints: self.endpoints,
-        }
+impl<'a, H: Host, S: Clone + Send + Sync + 'static> Group<'a, H, S> {
+    /// Adds a feature's own state, which the handlers take after the call.
+    pub fn with<T>(self, state: T) -> Group<'a, H, (T,)> {
+        Group { host: self.host, state: (state,), adapter: self.adapter, endpoints: self.endpoints }
     }
 
     /// Replaces the request size limit for the handlers that follow.
@@ -102,71 +113,74 @@ impl<'a, S: Clone + Send + Sync + 'static> Group<'a, S> {
         Self { adapter: Adapter { request_bytes_max, ..self.adapter }, ..self }
     }
 
-    fn add<M: Rpc>(self, endpoint: impl FnOnce(Adapter, S) -> Endpoint) -> Self {
-        if let Some(state) = &self.state {
-            let replaced = self.endpoints.insert(M::PATH, endpoint(self.adapter, state.clone()));
+    fn add<M: Rpc>(self, endpoint: impl FnOnce(Adapter, H, S) -> Endpoint) -> Self {
+        if let Some(host) = &self.host {
+            let replaced =
+                self.endpoints.insert(M::PATH, endpoint(self.adapter, host.clone(), self.state.clone()));
             assert!(replaced.is_none(), "{} has two handlers", M::PATH);
         }
         self
     }
 
     /// Registers a unary handler. It returns the response message, or a [`Response`] if it sets metadata.
-    pub fn unary<M, R, F>(self, handler: impl Fn(S, CallContext, M) -> F + Send + Sync + 'static) -> Self
+    pub fn unary<M, R, F>(self, handler: impl Handler<M::Call<H::Hosted<Call>>, S, M, F>) -> Self
     where
         M: Unary,
         R: Into<Response<M::Response>>,
         F: Future<Output = Result<R, Failure>> + Send + 'static,
     {
-        self.add::<M>(|adapter, state| {
-            adapter.unary(move |context, message| handler(state.clone(), context, message))
+        self.add::<M>(|adapter, host, state| {
+            adapter.unary(move |context, message| {
+                handler.handle(host.hosted(host.call(context)).into(), &state, message)
+            })
         })
     }
 
-    /// Registers a handler that changes state. It receives the validated request id and hash as a [`WriteRequest`].
-    pub fn write<M, F>(
-        self,
-        handler: impl Fn(S, CallContext, WriteRequest, M) -> F + Send + Sync + 'static,
-    ) -> Self
+    /// Registers a handler that changes state. Its call has the validated request id and hash as a [`WriteRequest`].
+    pub fn write<M, F>(self, handler: impl Handler<H::Hosted<WriteCall>, S, M, F>) -> Self
     where
         M: Write,
         F: Future<Output = Result<M::Response, Failure>> + Send + 'static,
     {
-        self.unary(move |state, context, mut message: M| {
-            let meta = message.take_meta();
-            match WriteRequest::of(&context, meta, &message) {
-                Ok(request) => Either::Left(handler(state, context, request, message)),
-                Err(failure) => Either::Right(future::err(failure)),
-            }
+        self.add::<M>(|adapter, host, state| {
+            adapter.unary(move |context, mut message: M| {
+                let meta = message.take_meta();
+                match WriteRequest::of(&context, meta, &message) {
+                    Ok(request) => {
+                        let call = host.hosted(WriteCall { call: host.call(context), request });
+                        Either::Left(handler.handle(call, &state, message))
+                    }
+                    Err(failure) => Either::Right(future::err(failure)),
+                }
+            })
         })
     }
 
     /// Registers a handler that returns a stream of responses.
-    pub fn stream<M, T, F>(
-        self,
-        handler: impl Fn(S, CallContext, M) -> F + Clone + Send + Sync + 'static,
-    ) -> Self
+    pub fn stream<M, T, F>(self, handler: impl Handler<M::Call<H::Hosted<Call>>, S, M, F>) -> Self
     where
         M: ServerStream,
         T: Stream<Item = Result<M::Response, Status>> + Send + 'static,
         F: Future<Output = Result<T, Failure>> + Send + 'static,
     {
-        self.add::<M>(|adapter, state| {
-            adapter.server_stream(move |context, message| handler(state.clone(), context, message))
+        self.add::<M>(|adapter, host, state| {
+            adapter.server_stream(move |context, message| {
+                handler.handle(host.hosted(host.call(context)).into(), &state, message)
+            })
         })
     }
 
     /// Registers a handler with a stream in each direction.
-    pub fn duplex<M, T, F>(
-        self,
-        handler: impl Fn(S, CallContext, Streaming<M>) -> F + Clone + Send + Sync + 'static,
-    ) -> Self
+    pub fn duplex<M, T, F>(self, handler: impl Handler<H::Hosted<Call>, S, Streaming<M>, F>) -> Self
     where
         M: Duplex,
         T: Stream<Item = Result<M::Response, Status>> + Send + 'static,
         F: Future<Output = Result<T, Failure>> + Send + 'static,
     {
-        self.add::<M>(|adapter, state| {
-            adapter.duplex(move |context, requests| handler(state.clone(), context, requests))
+        self.add::<M>(|adapter, host, state| {
+            adapter.duplex(move |context, requests| {
+                handler.handle(host.hosted(host.call(context)), &state, requests)
+            })
         })
     }
 }

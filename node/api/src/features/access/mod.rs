@@ -3,9 +3,8 @@
 pub(crate) mod convert;
 
 use crate::{
-    backend::WriteRequest,
-    failure::Failure,
-    middleware::CallContext,
+    call::{NodeRead, NodeWrite},
+    failure::{Failure, Result},
     node_backend::NodeBackend,
     rpc::Routes,
     wire::{invalid_enum, timestamp},
@@ -25,65 +24,53 @@ pub fn routes(routes: &mut Routes, callers: Arc<Callers>) {
     routes.online().with(callers).unary(list_grants);
 }
 
-async fn put_grant(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::PutGrantRequest,
-) -> Result<v1::PutGrantResponse, Failure> {
-    let grant = convert::grant_from(message.grant.unwrap_or_default(), &backend.query.world().catalogue)?;
-    let (meta, _) = backend.directory_command(&context, request, Command::PutGrant(Box::new(grant))).await?;
+async fn put_grant(call: NodeWrite, message: v1::PutGrantRequest) -> Result<v1::PutGrantResponse> {
+    let grant = convert::grant_from(message.grant.unwrap_or_default(), &call.query.world().catalogue)?;
+    let (meta, _) = call.directory_command(Command::PutGrant(Box::new(grant))).await?;
     Ok(v1::PutGrantResponse { meta })
 }
 
-async fn revoke_grant(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::RevokeGrantRequest,
-) -> Result<v1::RevokeGrantResponse, Failure> {
+async fn revoke_grant(call: NodeWrite, message: v1::RevokeGrantRequest) -> Result<v1::RevokeGrantResponse> {
     let (kind, id) = (convert::kind_from("kind", &message.kind)?, message.id.trim().to_owned());
-    let (meta, _) = backend.directory_command(&context, request, Command::RevokeGrant { kind, id }).await?;
+    let (meta, _) = call.directory_command(Command::RevokeGrant { kind, id }).await?;
     Ok(v1::RevokeGrantResponse { meta })
 }
 
 async fn set_access_mode(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::SetAccessModeRequest,
-) -> Result<v1::SetAccessModeResponse, Failure> {
+) -> Result<v1::SetAccessModeResponse> {
     let strict = match message.mode() {
         v1::AccessMode::Strict => true,
         v1::AccessMode::Legacy => false,
         v1::AccessMode::Unspecified => return Err(invalid_enum("mode")),
     };
-    let (meta, _) = backend.directory_command(&context, request, Command::SetMode { strict }).await?;
+    let (meta, _) = call.directory_command(Command::SetMode { strict }).await?;
     Ok(v1::SetAccessModeResponse { meta })
 }
 
 async fn list_grants(
-    (backend, callers): (Arc<NodeBackend>, Arc<Callers>),
-    context: CallContext,
+    call: NodeRead,
+    callers: Arc<Callers>,
     message: v1::ListGrantsRequest,
-) -> Result<v1::ListGrantsResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let (meta, world, caller) = (backend.read_meta(), backend.query.world(), context.caller());
+) -> Result<v1::ListGrantsResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, world, caller) = (call.read_meta(), call.query.world(), call.caller());
     let role = world.directory.person(&caller.id).map(|person| person.role);
     if caller.kind == Kind::Operator
         && !matches!(role, Some(Role::Administrator | Role::Auditor | Role::Security))
     {
-        backend.record_denial(&context, ACCESS_DENIED.code);
+        call.record_denial(ACCESS_DENIED.code);
         return Err(Failure::Refused(refuse(ACCESS_DENIED)));
     }
-    let strict = world.directory.is_strict_at(backend.platform.level());
+    let strict = world.directory.is_strict_at(call.platform.level());
     Ok(v1::ListGrantsResponse {
         meta,
         mode: convert::mode(strict).into(),
         grants: world.directory.grants().map(convert::grant).collect(),
         defaults: Grantee::ALL.map(|kind| convert::default_grant(kind, strict)).into(),
-        unlisted: unlisted(&backend, &callers, &world.directory)?,
-        actions: Action::ALL.iter().map(|action| convert::action(*action, context.language)).collect(),
+        unlisted: unlisted(&call.node, &callers, &world.directory)?,
+        actions: Action::ALL.iter().map(|action| convert::action(*action, call.context.language)).collect(),
     })
 }
 
@@ -92,7 +79,7 @@ fn unlisted(
     backend: &NodeBackend,
     callers: &Callers,
     directory: &Directory,
-) -> Result<Vec<v1::UnlistedCaller>, Failure> {
+) -> Result<Vec<v1::UnlistedCaller>> {
     let mut seen_ms: BTreeMap<(Grantee, String), Option<i64>> = BTreeMap::new();
     backend.blocking_read(|| {
         let snapshot = backend.query.snapshot()?;

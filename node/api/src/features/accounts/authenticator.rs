@@ -12,8 +12,9 @@ use super::{
 use crate::{
     attempts::{AttemptLimiter, address_key},
     backend::Backend,
-    failure::Failure,
-    middleware::{CallContext, office_proxy},
+    call::Call,
+    failure::{Failure, Result},
+    middleware::office_proxy,
     sessions::Sessions,
     web::settings::WebSection,
 };
@@ -75,8 +76,7 @@ pub enum Claimant<'a> {
 /// An attempt that has passed the locks and may check passwords until it is dropped.
 pub struct Attempt<'a> {
     auth: &'a Authenticator,
-    backend: &'a Backend,
-    context: &'a CallContext,
+    call: &'a Call,
     target: &'a EntityRef,
     /// The known browser whose lock applies, if any.
     browser: Option<String>,
@@ -85,13 +85,13 @@ pub struct Attempt<'a> {
     pub permit: Permit,
 }
 
-fn account(backend: &Backend, id: &str) -> Result<Option<Account>, Failure> {
+fn account(backend: &Backend, id: &str) -> Result<Option<Account>> {
     let read = backend.query.snapshot().and_then(|snapshot| snapshot.entity::<Account>(id));
     Ok(read.map_err(|error| backend.storage_failure(error))?.map(|read| read.value))
 }
 
 /// Loads an account and its credential record. Returns `None` if either is missing.
-pub fn stored(backend: &Backend, target: &EntityRef) -> Result<Option<Credentials>, Failure> {
+pub fn stored(backend: &Backend, target: &EntityRef) -> Result<Option<Credentials>> {
     let read = || -> Result<Option<Credentials>, StorageError> {
         let snapshot = backend.query.snapshot()?;
         let Some(account) = snapshot.entity::<Account>(&target.id)? else { return Ok(None) };
@@ -135,59 +135,51 @@ impl Authenticator {
     /// is locked. The caller must have passed a read barrier.
     pub async fn attempt<'a>(
         &'a self,
-        backend: &'a Backend,
-        context: &'a CallContext,
+        call: &'a Call,
         target: &'a EntityRef,
         claimant: Claimant<'_>,
-    ) -> Result<Attempt<'a>, Failure> {
+    ) -> Result<Attempt<'a>> {
         let mut permit = None;
         // The locks are checked before the wait, so that a locked guesser takes no turn, and again after it.
         loop {
             // To an office server, other offices' accounts do not exist, so that it cannot test their passwords.
-            let is_own = office_proxy::is_own_account(&backend.query.world().directory, &target.id);
-            let stored = stored(backend, target)?.filter(|_| is_own);
+            let is_own = office_proxy::is_own_account(&call.query.world().directory, &target.id);
+            let stored = stored(call, target)?.filter(|_| is_own);
             let browser = claimant.known_browser(stored.as_ref());
             let stranger = browser.is_none() && matches!(claimant, Claimant::Browser(_));
             let lock = match &stored {
                 Some(Credentials { account, .. }) => {
                     browser.as_ref().and_then(|key| account.lock_of(key)).unwrap_or(account.common_lock())
                 }
-                None => self.lock_of_missing(backend, &target.id)?,
+                None => self.lock_of_missing(call, &target.id)?,
             };
-            if let Err(refusal) = self.expect_unlocked(backend, context, target, lock, stranger) {
+            if let Err(refusal) = self.expect_unlocked(call, target, lock, stranger) {
                 drop(permit);
                 tokio::time::sleep(REFUSAL_DELAY).await;
                 return Err(refusal);
             }
             if let Some(permit) = permit {
-                return Ok(Attempt { auth: self, backend, context, target, browser, stored, permit });
+                return Ok(Attempt { auth: self, call, target, browser, stored, permit });
             }
             permit = Some(match stranger {
-                true => self.checks.for_stranger(&address_key(context)).await?,
+                true => self.checks.for_stranger(&address_key(&call.context)).await?,
                 false => self.checks.for_known().await?,
             });
-            backend.read_barrier(context, None).await?;
+            call.read_barrier(None).await?;
         }
     }
 
-    fn expect_unlocked(
-        &self,
-        backend: &Backend,
-        context: &CallContext,
-        target: &EntityRef,
-        lock: Lock,
-        stranger: bool,
-    ) -> Result<(), Failure> {
-        if stranger && let Err(wait) = self.attempts.check(&address_key(context), Instant::now()) {
-            backend.record_denial(context, SIGN_IN_LOCKED.code);
+    fn expect_unlocked(&self, call: &Call, target: &EntityRef, lock: Lock, stranger: bool) -> Result<()> {
+        if stranger && let Err(wait) = self.attempts.check(&address_key(&call.context), Instant::now()) {
+            call.record_denial(SIGN_IN_LOCKED.code);
             return Err(locked(wait.as_secs() + 1));
         }
-        lock.expect_open(backend.platform.now_ms())
+        lock.expect_open(call.platform.now_ms())
             .map_err(Failure::Refused)
-            .inspect_err(|_| backend.record_denial(context, &denial(backend, "SIGN_IN_LOCKED", target)))
+            .inspect_err(|_| call.record_denial(&denial(call, "SIGN_IN_LOCKED", target)))
     }
 
-    fn lock_of_missing(&self, backend: &Backend, id: &str) -> Result<Lock, Failure> {
+    fn lock_of_missing(&self, backend: &Backend, id: &str) -> Result<Lock> {
         let (decoy, key) = decoy_of(id);
         let replicated = account(backend, &decoy)?.and_then(|decoy| decoy.lock_of(&key));
         let local = self.missing.lock().get(id).copied();
@@ -205,7 +197,7 @@ fn denial(backend: &Backend, reason: &str, target: &EntityRef) -> String {
 
 impl Attempt<'_> {
     /// Verifies a password, and returns the credentials and the second factor, if any.
-    pub async fn verify(&self, password: &str) -> Result<(&Credentials, Option<SecondFactor>), Failure> {
+    pub async fn verify(&self, password: &str) -> Result<(&Credentials, Option<SecondFactor>)> {
         let record = self.stored.as_ref().map(|stored| stored.record.clone());
         let password = password.to_owned();
         let check = move || match record {
@@ -224,11 +216,11 @@ impl Attempt<'_> {
     /// Counts a wrong password or code against the address and the account, and returns the refusal. The refusal
     /// is the same even if the account cannot be written.
     pub async fn fail(&self) -> Failure {
-        let Self { auth, backend, context, target, .. } = *self;
-        auth.attempts.record_failure(&address_key(context), Instant::now());
-        backend.record_denial(context, &denial(backend, "SIGN_IN_WRONG", target));
+        let Self { auth, call, target, .. } = *self;
+        auth.attempts.record_failure(&address_key(&call.context), Instant::now());
+        call.record_denial(&denial(call, "SIGN_IN_WRONG", target));
         let report = |target, command| {
-            backend.internal_command(target, AnyCommand::Account(command), "", INTERNAL_COMMAND_TIMEOUT)
+            call.internal_command(target, AnyCommand::Account(command), "", INTERNAL_COMMAND_TIMEOUT)
         };
         if let Some(Credentials { number: record, .. }) = self.stored {
             let command = match self.browser.clone() {
@@ -239,7 +231,7 @@ impl Attempt<'_> {
             return sign_in_wrong();
         }
         let (id, key) = decoy_of(&target.id);
-        let replicated = backend.platform.level() >= level::ACCESS
+        let replicated = call.platform.level() >= level::ACCESS
             && matches!(
                 report(EntityRef { kind: Kind::Account, id }, Command::FailUnknown { key }).await,
                 CallResult::Done { .. }
@@ -247,7 +239,7 @@ impl Attempt<'_> {
         if !replicated {
             let mut missing = auth.missing.lock();
             let lock = missing.get_or_insert_mut(target.id.clone(), Lock::default);
-            *lock = lock.after_failure(backend.platform.now_ms());
+            *lock = lock.after_failure(call.platform.now_ms());
         }
         sign_in_wrong()
     }

@@ -16,10 +16,10 @@ use self::{
 };
 use crate::{
     backend::{Backend, WriteRequest},
-    failure::Failure,
+    call::{Call, NodeCall, NodeRead, NodeWrite, WriteCall},
+    failure::{Failure, Result},
     features::directory,
     middleware::{CallContext, office_proxy},
-    node_backend::NodeBackend,
     rpc::Routes,
     sessions::{Sessions, session_id},
     web::settings::WebSection,
@@ -45,7 +45,7 @@ const CODE_CHARACTERS: std::ops::RangeInclusive<usize> = 8..=64;
 const TOUCHES_PER_IDLE: i64 = 20;
 const INTERNAL_COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 
-fn holder_of(kind: i32) -> Result<Holder, Failure> {
+fn holder_of(kind: i32) -> Result<Holder> {
     Ok(match v1::AccountKind::try_from(kind) {
         Ok(v1::AccountKind::Unspecified | v1::AccountKind::Operator) => Holder::Operator,
         Ok(v1::AccountKind::Workstation) => Holder::Workstation,
@@ -91,7 +91,7 @@ fn invalid_secret() -> Failure {
     Failure::field("secret", "ожидаются 64 шестнадцатеричные цифры", "expected 64 hexadecimal digits")
 }
 
-fn expect_length(path: &str, text: &str, range: std::ops::RangeInclusive<usize>) -> Result<(), Failure> {
+fn expect_length(path: &str, text: &str, range: std::ops::RangeInclusive<usize>) -> Result<()> {
     if range.contains(&text.chars().count()) {
         return Ok(());
     }
@@ -105,7 +105,7 @@ fn expect_length(path: &str, text: &str, range: std::ops::RangeInclusive<usize>)
 
 /// Refuses a person's password that is easy to guess. An upgraded cluster accepts it until it is made strict,
 /// because scripts may set such passwords.
-fn expect_uncommon(backend: &Backend, path: &str, password: &str, login: &str) -> Result<(), Failure> {
+fn expect_uncommon(backend: &Backend, path: &str, password: &str, login: &str) -> Result<()> {
     let strict = backend.query.world().directory.is_strict();
     if !strict || !common_passwords::is_common(&credentials::normalise(password), login) {
         return Ok(());
@@ -125,9 +125,9 @@ fn to_hash(backend: &Backend, password: String) -> String {
 
 /// Refuses a sign-in through an office server unless the account belongs to that office. Call it only after
 /// the caller has proven its identity.
-fn expect_own_account(backend: &Backend, context: &CallContext, target: &EntityRef) -> Result<(), Failure> {
-    office_proxy::expect_own_account(&backend.query.world().directory, &target.id)
-        .inspect_err(|failure| backend.record_denial(context, &format!("{} {}", failure.reason(), target.id)))
+fn expect_own_account(call: &Call, target: &EntityRef) -> Result<()> {
+    office_proxy::expect_own_account(&call.query.world().directory, &target.id)
+        .inspect_err(|failure| call.record_denial(&format!("{} {}", failure.reason(), target.id)))
 }
 
 fn locked(seconds: u64) -> Failure {
@@ -144,7 +144,7 @@ fn own_session(context: &CallContext) -> String {
 }
 
 /// Returns the holder kind and id of the caller's own account.
-fn own_account(context: &CallContext) -> Result<(Holder, String), Failure> {
+fn own_account(context: &CallContext) -> Result<(Holder, String)> {
     let caller = context.caller();
     let holder =
         Holder::parse(caller.kind.name()).ok_or_else(|| Failure::Refused(refuse(ACCOUNT_UNKNOWN)))?;
@@ -162,11 +162,11 @@ pub fn routes(routes: &mut Routes, sessions: &Arc<Sessions>, web: &WebSection) {
 }
 
 async fn sign_in(
-    (backend, auth): (Arc<Backend>, Arc<Authenticator>),
-    context: CallContext,
+    call: Call,
+    auth: Arc<Authenticator>,
     mut message: v1::SignInRequest,
-) -> Result<v1::SignInResponse, Failure> {
-    backend.require_level(&context, level::NUMBERS).await?;
+) -> Result<v1::SignInResponse> {
+    call.require_level(level::NUMBERS).await?;
     let holder = holder_of(message.kind)?;
     let id = message.id.trim().to_owned();
     expect_code("id", &id, 64).map_err(|_| sign_in_wrong())?;
@@ -176,33 +176,27 @@ async fn sign_in(
     let secret = std::mem::replace(&mut message.secret, session.clone());
     let browser = session_id(&std::mem::take(&mut message.browser)).unwrap_or_default();
     let meta = message.meta.take();
-    let request = WriteRequest::of(&context, meta, &message)?;
+    let request = WriteRequest::of(&call.context, meta, &message)?;
 
-    backend.read_barrier(&context, None).await?;
-    let id = canonical_id(&backend, holder, id);
+    call.read_barrier(None).await?;
+    let id = canonical_id(&call, holder, id);
     let target = target(holder, &id);
     let session_of = || format!("{}.{id}.{secret}", holder.name());
     // If the session exists, this is a retry after a lost response, possibly on another node. Knowing the
     // secret proves that the caller has signed in.
-    let account = auth.sessions.account(holder, &id).map_err(|error| backend.storage_failure(error))?;
-    if account.is_some_and(|account| account.session(&session, backend.platform.now_ms()).is_some()) {
-        office_proxy::depends_on(backend.query.applied().0);
+    let account = auth.sessions.account(holder, &id).map_err(|error| call.storage_failure(error))?;
+    if account.is_some_and(|account| account.session(&session, call.platform.now_ms()).is_some()) {
+        office_proxy::depends_on(call.query.applied().0);
         return Ok(v1::SignInResponse { meta: None, session: session_of() });
     }
-    let attempt = auth.attempt(&backend, &context, &target, Claimant::Browser(&browser)).await?;
+    let attempt = auth.attempt(&call, &target, Claimant::Browser(&browser)).await?;
     let (stored, factor) = attempt.verify(&password).await?;
     let mut is_texted = false;
     let proof = match factor.filter(|_| stored.account.head().second_factor) {
         None => None,
         Some(factor) => {
-            let texts = TextCodes {
-                backend: &backend,
-                context: &context,
-                request: &request,
-                person: &id,
-                phone: &factor.phone,
-            };
-            match factor.check(&code, seconds_now(&backend)) {
+            let texts = TextCodes { call: &call, request: &request, person: &id, phone: &factor.phone };
+            match factor.check(&code, seconds_now(&call)) {
                 _ if code.trim().is_empty() && factor.phone.is_empty() => return Err(second_factor_needed()),
                 _ if code.trim().is_empty() => return Err(texts.ask().await),
                 Some(proof) => Some(proof),
@@ -218,7 +212,7 @@ async fn sign_in(
         texted: is_texted,
         record: stored.number,
         session,
-        address: context.connection.remote.ip().to_string(),
+        address: call.context.connection.remote.ip().to_string(),
         idle_ms: auth.idle_ms,
         code_period: match proof {
             Some(CodeMatch::Period(period)) => Some(period),
@@ -228,54 +222,49 @@ async fn sign_in(
             Some(CodeMatch::Recovery(index)) => Some(index),
             _ => None,
         },
-        browser: if backend.platform.level() >= level::ACCESS { browser } else { String::new() },
+        browser: if call.platform.level() >= level::ACCESS { browser } else { String::new() },
     };
     drop(attempt);
-    context.audit.note_sign_in(holder.name(), &id, &format!("sign-in {}", target.id))?;
+    call.context.audit.note_sign_in(holder.name(), &id, &format!("sign-in {}", target.id))?;
     let command = Command::SignIn(Box::new(sign_in));
-    let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
+    let (_, meta) = call.with_request(request).command_to::<Account>(target, command).await?;
     Ok(v1::SignInResponse { meta, session: session_of() })
 }
 
-async fn sign_out(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
-    _: v1::SignOutRequest,
-) -> Result<v1::SignOutResponse, Failure> {
-    let (holder, id) = own_account(&context)?;
-    let command = Command::SignOut { session: own_session(&context) };
-    let (_, meta) = backend.command_to::<Account>(&context, request, target(holder, &id), command).await?;
+async fn sign_out(call: WriteCall, _: v1::SignOutRequest) -> Result<v1::SignOutResponse> {
+    let (holder, id) = own_account(&call.context)?;
+    let command = Command::SignOut { session: own_session(&call.context) };
+    let (_, meta) = call.command_to::<Account>(target(holder, &id), command).await?;
     Ok(v1::SignOutResponse { meta })
 }
 
 async fn get_session(
-    (backend, auth): (Arc<Backend>, Arc<Authenticator>),
-    context: CallContext,
+    call: Call,
+    auth: Arc<Authenticator>,
     _: v1::GetSessionRequest,
-) -> Result<v1::GetSessionResponse, Failure> {
-    let (holder, id) = own_account(&context)?;
-    let account = auth.sessions.account(holder, &id).map_err(|error| backend.storage_failure(error))?;
-    let world = backend.query.world();
+) -> Result<v1::GetSessionResponse> {
+    let (holder, id) = own_account(&call.context)?;
+    let account = auth.sessions.account(holder, &id).map_err(|error| call.storage_failure(error))?;
+    let world = call.query.world();
     let mut response = session_info(&world.directory, holder, &id);
-    response.offices.retain(|office| context.reaches(office));
-    response.works_in.retain(|office| context.reaches(&office.code));
-    response.feature_level = backend.platform.level();
-    response.meta = backend.read_meta();
+    response.offices.retain(|office| call.context.reaches(office));
+    response.works_in.retain(|office| call.context.reaches(&office.code));
+    response.feature_level = call.platform.level();
+    response.meta = call.read_meta();
     let Some(account) = account else { return Ok(response) };
-    let session = own_session(&context);
+    let session = own_session(&call.context);
     let due = auth.sessions.pending_setup_of(&account, &session, &world.directory).unwrap_or_default();
     response.esia_oid = account.head().esia;
     response.password_due = due.password;
     response.password_expires_at = auth.sessions.password_expires_ms(&account).and_then(timestamp);
     response.second_factor_due = due.second_factor;
     response.second_factor = account.head().second_factor;
-    let now = backend.platform.now_ms();
+    let now = call.platform.now_ms();
     if let Some(open) = account.session(&session, now) {
         response.until = (open.until_ms != 0).then(|| timestamp(open.until_ms)).flatten();
         if open.idle_ms != 0 && now - open.used_ms > open.idle_ms / TOUCHES_PER_IDLE {
             let command = AnyCommand::Account(Command::Use { session });
-            let (backend, target) = (backend.clone(), target(holder, &id));
+            let (backend, target) = (call.backend.clone(), target(holder, &id));
             // If this fails, the session's next call tries again.
             tokio::spawn(async move {
                 backend.internal_command(target, command, "", INTERNAL_COMMAND_TIMEOUT).await;
@@ -286,36 +275,36 @@ async fn get_session(
 }
 
 async fn set_password(
-    (backend, auth): (Arc<NodeBackend>, Arc<Authenticator>),
-    context: CallContext,
+    call: NodeCall,
+    auth: Arc<Authenticator>,
     mut message: v1::SetPasswordRequest,
-) -> Result<v1::SetPasswordResponse, Failure> {
+) -> Result<v1::SetPasswordResponse> {
     let old = std::mem::take(&mut message.old_password);
     let new = std::mem::take(&mut message.new_password);
     let meta = message.meta.take();
-    let request = WriteRequest::of(&context, meta, &message)?;
+    let request = WriteRequest::of(&call.context, meta, &message)?;
     expect_length("new_password", &new, PASSWORD_CHARACTERS)?;
     if credentials::normalise(&old) == credentials::normalise(&new) {
         return Err(Failure::field("new_password", "не тот же, что был", "expected another one"));
     }
-    let (holder, id) = own_account(&context)?;
+    let (holder, id) = own_account(&call.context)?;
     let target = target(holder, &id);
-    backend.read_barrier(&context, None).await?;
-    let attempt = auth.attempt(&backend, &context, &target, Claimant::Holder).await?;
+    call.read_barrier(None).await?;
+    let attempt = auth.attempt(&call, &target, Claimant::Holder).await?;
     // If the new password is already in force, this is a retry after a lost response. Otherwise the old
     // password is verified below, where a wrong one counts as a failed attempt.
     if let Some(stored) = attempt.stored.as_ref().filter(|stored| !stored.account.head().first) {
         let (record, new) = (stored.record.clone(), new.clone());
         if attempt.permit.work(move || credentials::open(&record, &new)).await?.is_some() {
-            office_proxy::depends_on(backend.query.applied().0);
+            office_proxy::depends_on(call.query.applied().0);
             return Ok(v1::SetPasswordResponse { meta: None });
         }
     }
     let (stored, factor) = attempt.verify(&old).await?;
-    expect_uncommon(&backend, "new_password", &new, &id)?;
+    expect_uncommon(&call, "new_password", &new, &id)?;
     let (used, second_factor) = (stored.account.head().recovery_used, stored.account.head().second_factor);
     let former = credentials::history(&stored.record, !stored.account.head().first, auth.history);
-    let new = to_hash(&backend, new);
+    let new = to_hash(&call, new);
     let seal = move || {
         let factor = factor.map(|factor| factor.without(used));
         (!credentials::is_among(&former, &new)).then(|| credentials::seal(&new, factor.as_ref(), former))
@@ -328,24 +317,24 @@ async fn set_password(
         record: Content(record),
         second_factor,
         code_period: None,
-        session: own_session(&context),
+        session: own_session(&call.context),
     };
-    let (_, meta) = backend.command_to::<Account>(&context, request, target.clone(), command).await?;
+    let (_, meta) = call.with_request(request).command_to::<Account>(target.clone(), command).await?;
     Ok(v1::SetPasswordResponse { meta })
 }
 
 async fn set_second_factor(
-    (backend, auth): (Arc<NodeBackend>, Arc<Authenticator>),
-    context: CallContext,
+    call: NodeCall,
+    auth: Arc<Authenticator>,
     mut message: v1::SetSecondFactorRequest,
-) -> Result<v1::SetSecondFactorResponse, Failure> {
+) -> Result<v1::SetSecondFactorResponse> {
     let password = std::mem::take(&mut message.password);
     let secret = std::mem::take(&mut message.secret);
     let code = std::mem::take(&mut message.code);
     let codes = std::mem::take(&mut message.recovery_codes);
     let old_code = std::mem::take(&mut message.old_code);
     let meta = message.meta.take();
-    let request = WriteRequest::of(&context, meta, &message)?;
+    let request = WriteRequest::of(&call.context, meta, &message)?;
     let secret: [u8; SECRET_BYTES] = secret
         .as_ref()
         .try_into()
@@ -368,9 +357,9 @@ async fn set_second_factor(
             "expected the code that the authenticator shows now, or that of the text message",
         )
     };
-    let period = match factor.check(&code, seconds_now(&backend)) {
+    let period = match factor.check(&code, seconds_now(&call)) {
         _ if !message.phone.trim().is_empty() => {
-            backend.require_level(&context, level::RULES).await?;
+            call.require_level(level::RULES).await?;
             factor.phone = okno_domain::notice::mobile(&message.phone).ok_or_else(|| {
                 Failure::field("phone", "ожидается номер мобильного телефона", "expected a mobile number")
             })?;
@@ -379,10 +368,10 @@ async fn set_second_factor(
         Some(CodeMatch::Period(period)) => Some(period),
         _ => return Err(wrong_code()),
     };
-    let (holder, id) = own_account(&context)?;
+    let (holder, id) = own_account(&call.context)?;
     let target = target(holder, &id);
-    backend.read_barrier(&context, None).await?;
-    let attempt = auth.attempt(&backend, &context, &target, Claimant::Holder).await?;
+    call.read_barrier(None).await?;
+    let attempt = auth.attempt(&call, &target, Claimant::Holder).await?;
     let (stored, old_factor) = attempt.verify(&password).await?;
     if stored.account.head().first {
         return Err(Failure::refused(
@@ -396,14 +385,14 @@ async fn set_second_factor(
     if let Some(old_factor) = old_factor.filter(|_| head.second_factor) {
         if old_factor == factor {
             // This is a retry after a lost response.
-            office_proxy::depends_on(backend.query.applied().0);
+            office_proxy::depends_on(call.query.applied().0);
             return Ok(v1::SetSecondFactorResponse { meta: None });
         }
         let is_absent = old_code.trim().is_empty();
         if is_absent && !auth.replace_factor_by_password {
             return Err(second_factor_needed());
         }
-        match old_factor.without(head.recovery_used).check(&old_code, seconds_now(&backend)) {
+        match old_factor.without(head.recovery_used).check(&old_code, seconds_now(&call)) {
             Some(CodeMatch::Period(period)) if period <= head.code_period => {
                 return Err(Failure::field(
                     "old_code",
@@ -423,20 +412,14 @@ async fn set_second_factor(
             }
         }
     }
-    let texts = TextCodes {
-        backend: &backend.shared(),
-        context: &context,
-        request: &request,
-        person: &id,
-        phone: &factor.phone,
-    };
+    let texts = TextCodes { call: &call, request: &request, person: &id, phone: &factor.phone };
     match period {
         None if code.trim().is_empty() => return Err(texts.ask().await),
         None if !texts.is_right(&code).await? => return Err(wrong_code()),
         _ => {}
     }
     let (password, former) =
-        (to_hash(&backend, password), credentials::history(&stored.record, false, auth.history));
+        (to_hash(&call, password), credentials::history(&stored.record, false, auth.history));
     let record = attempt.permit.work(move || credentials::seal(&password, Some(&factor), former)).await?;
     let command = Command::Change {
         old: stored.number,
@@ -444,86 +427,79 @@ async fn set_second_factor(
         second_factor: true,
         // Without a period, the change would count as a new password.
         code_period: period.or(Some(head.code_period)),
-        session: own_session(&context),
+        session: own_session(&call.context),
     };
-    let (_, meta) = backend.command_to::<Account>(&context, request, target.clone(), command).await?;
+    let (_, meta) = call.with_request(request).command_to::<Account>(target.clone(), command).await?;
     Ok(v1::SetSecondFactorResponse { meta })
 }
 
 async fn put_account(
-    (backend, auth): (Arc<NodeBackend>, Arc<Authenticator>),
-    context: CallContext,
+    call: NodeCall,
+    auth: Arc<Authenticator>,
     mut message: v1::PutAccountRequest,
-) -> Result<v1::PutAccountResponse, Failure> {
+) -> Result<v1::PutAccountResponse> {
     let password = std::mem::take(&mut message.password);
     let meta = message.meta.take();
-    let request = WriteRequest::of(&context, meta, &message)?;
+    let request = WriteRequest::of(&call.context, meta, &message)?;
     let holder = holder_of(message.kind)?;
     expect_code("id", &message.id, 64).map_err(Failure::Refused)?;
     let length = if holder.is_device() { CODE_CHARACTERS } else { PASSWORD_CHARACTERS };
     expect_length("password", &password, length)?;
-    let id = canonical_id(&backend, holder, message.id);
+    let id = canonical_id(&call, holder, message.id);
     if !holder.is_device() {
-        expect_uncommon(&backend, "password", &password, &id)?;
+        expect_uncommon(&call, "password", &password, &id)?;
     }
     let target = target(holder, &id);
     // A reset does not clear the history, so that it is no way back to a former password.
-    let former = authenticator::stored(&backend, &target)?.map_or_else(Vec::new, |stored| {
+    let former = authenticator::stored(&call, &target)?.map_or_else(Vec::new, |stored| {
         credentials::history(&stored.record, !stored.account.head().first, auth.history)
     });
-    let password = to_hash(&backend, password);
+    let password = to_hash(&call, password);
     let record =
         auth.checks.for_known().await?.work(move || credentials::seal(&password, None, former)).await?;
     let command = Command::Put { record: Content(record) };
-    let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
+    let (_, meta) = call.with_request(request).command_to::<Account>(target, command).await?;
     Ok(v1::PutAccountResponse { meta })
 }
 
 async fn close_account(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::CloseAccountRequest,
-) -> Result<v1::CloseAccountResponse, Failure> {
+) -> Result<v1::CloseAccountResponse> {
     let holder = holder_of(message.kind)?;
     expect_code("id", &message.id, 64).map_err(Failure::Refused)?;
-    let target = target(holder, &canonical_id(&backend, holder, message.id));
-    let (_, meta) = backend.command_to::<Account>(&context, request, target, Command::Close).await?;
+    let target = target(holder, &canonical_id(&call, holder, message.id));
+    let (_, meta) = call.command_to::<Account>(target, Command::Close).await?;
     Ok(v1::CloseAccountResponse { meta })
 }
 
 async fn unlock_account(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::UnlockAccountRequest,
-) -> Result<v1::UnlockAccountResponse, Failure> {
+) -> Result<v1::UnlockAccountResponse> {
     let holder = holder_of(message.kind)?;
     expect_code("id", &message.id, 64).map_err(Failure::Refused)?;
-    let target = target(holder, &canonical_id(&backend, holder, message.id));
-    let (_, meta) = backend.command_to::<Account>(&context, request, target, Command::Unlock).await?;
+    let target = target(holder, &canonical_id(&call, holder, message.id));
+    let (_, meta) = call.command_to::<Account>(target, Command::Unlock).await?;
     Ok(v1::UnlockAccountResponse { meta })
 }
 
-async fn list_accounts(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::ListAccountsRequest,
-) -> Result<v1::ListAccountsResponse, Failure> {
+async fn list_accounts(call: NodeRead, message: v1::ListAccountsRequest) -> Result<v1::ListAccountsResponse> {
     let kind = v1::AccountKind::try_from(message.kind).unwrap_or_default();
     let only = if kind == v1::AccountKind::Unspecified { None } else { Some(holder_of(message.kind)?) };
     let filter = only.map_or("", Holder::name).as_bytes();
-    let page = backend.page(&context, message.page_size, PAGE, filter, &message.page_token)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    backend.expect_admin_or_auditor(&context)?;
-    let meta = backend.read_meta();
+    let page = call.page(message.page_size, PAGE, filter, &message.page_token)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    call.expect_admin_or_auditor()?;
+    let meta = call.read_meta();
     let after = page.after.as_deref().map(|after| String::from_utf8_lossy(after).into_owned());
     let prefix = only.map(|holder| account_id(holder, ""));
     let found = match only {
-        _ if message.ids.is_empty() => backend
-            .blocking_read(|| backend.query.accounts(prefix.as_deref(), after.as_deref(), page.size))?,
-        Some(holder) if message.ids.len() <= 200 => backend.blocking_read(|| {
-            backend.query.named_accounts(message.ids.iter().map(|id| account_id(holder, id)))
+        _ if message.ids.is_empty() => {
+            call.blocking_read(|| call.query.accounts(prefix.as_deref(), after.as_deref(), page.size))?
+        }
+        Some(holder) if message.ids.len() <= 200 => call.blocking_read(|| {
+            call.query.named_accounts(message.ids.iter().map(|id| account_id(holder, id)))
         })?,
         _ => {
             return Err(Failure::field(
@@ -533,9 +509,8 @@ async fn list_accounts(
             ));
         }
     };
-    let next_page_token =
-        found.next.map(|next| backend.next_page(&context, filter, next.as_bytes())).unwrap_or_default();
-    let now = backend.platform.now_ms();
+    let next_page_token = found.next.map(|next| call.next_page(filter, next.as_bytes())).unwrap_or_default();
+    let now = call.platform.now_ms();
     let accounts = found.accounts.iter().filter_map(|account| account_view(account, now)).collect();
     Ok(v1::ListAccountsResponse { meta, accounts, next_page_token })
 }
@@ -585,12 +560,12 @@ fn account_view(account: &Account, now: i64) -> Option<v1::Account> {
     })
 }
 
-impl Backend {
+impl Call {
     /// Refuses an operator who is neither an administrator nor an auditor, and records the denial. Other
     /// kinds of caller are limited only by the method's access rule.
-    pub(crate) fn expect_admin_or_auditor(&self, context: &CallContext) -> Result<(), Failure> {
+    pub(crate) fn expect_admin_or_auditor(&self) -> Result<()> {
         use okno_domain::directory::Role;
-        let caller = context.caller();
+        let caller = self.caller();
         let world = self.query.world();
         let role = world.directory.person(&caller.id).map(|person| person.role);
         let allowed = match caller.kind {
@@ -600,7 +575,7 @@ impl Backend {
         if allowed {
             return Ok(());
         }
-        self.record_denial(context, "ACCESS_DENIED");
+        self.record_denial("ACCESS_DENIED");
         Err(Failure::Refused(refuse(if role.is_none() {
             PERSON_UNKNOWN
         } else {

@@ -1,9 +1,9 @@
 //! Sign-in codes by text message (R-S2). They are the codes that confirm a visitor's number.
 
 use crate::{
-    backend::{Backend, WriteRequest},
-    failure::Failure,
-    middleware::CallContext,
+    backend::WriteRequest,
+    call::Call,
+    failure::{Failure, Result},
     node_backend::NodeBackend,
 };
 use okno_domain::{
@@ -11,20 +11,18 @@ use okno_domain::{
     queue::{GuestCommand, Reply, guests::ACCOUNT_ADDRESS},
     refusal::PHONE_CODE_VOID,
 };
-use std::sync::Arc;
 
 /// One person's exchange of a code. The queue of the person's first office keeps it.
 pub(super) struct TextCodes<'a> {
-    pub backend: &'a Arc<Backend>,
-    pub context: &'a CallContext,
+    pub call: &'a Call,
     pub request: &'a WriteRequest,
     pub person: &'a str,
     pub phone: &'a str,
 }
 
 impl TextCodes<'_> {
-    async fn give(&self, command: GuestCommand) -> Result<Reply, Failure> {
-        let node = NodeBackend::of(self.backend).ok_or_else(crate::platform::link_needed)?;
+    async fn give(&self, command: GuestCommand) -> Result<Reply> {
+        let node = NodeBackend::of(self.call).ok_or_else(crate::platform::link_needed)?;
         let world = node.query.world();
         let own = world.directory.person(self.person).and_then(|person| person.offices.first());
         let office = own
@@ -33,7 +31,7 @@ impl TextCodes<'_> {
             .unwrap_or_default();
         // The call's own id belongs to its command for the account.
         let request = WriteRequest { request_id: node.query.request_id(), ..self.request.clone() };
-        Ok(node.guest_command(self.context, request, &office, command).await?.0)
+        Ok(self.call.with_request(request).guest_command(&office, command).await?.0)
     }
 
     /// Sends a code, and returns the refusal that asks for it.
@@ -57,11 +55,11 @@ impl TextCodes<'_> {
     }
 
     /// Uses up the code that was sent, and returns true if it is this one.
-    pub async fn is_right(&self, code: &str) -> Result<bool, Failure> {
+    pub async fn is_right(&self, code: &str) -> Result<bool> {
         if self.phone.is_empty()
             || code.chars().filter(char::is_ascii_digit).count() != 6
             || code.len() > 16
-            || NodeBackend::of(self.backend).is_none()
+            || NodeBackend::of(self.call).is_none()
         {
             return Ok(false);
         }

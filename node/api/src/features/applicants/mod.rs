@@ -8,11 +8,10 @@ use self::guessing::ReceiptGuard;
 use crate::{
     attempts::address_key,
     backend::{Backend, WriteRequest},
-    failure::Failure,
+    call::{Call, NodeCall, NodeRead},
+    failure::{Failure, Result},
     features::{cases, queue},
     lookup::case_unknown,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     rpc::Routes,
     sessions::now_ms,
     wire::{self, date, timestamp},
@@ -40,9 +39,9 @@ pub fn receipt_limiters() -> ReceiptLimiters {
 }
 
 /// Records a denial and returns the refusal for a caller who has made too many failed attempts.
-pub(crate) fn attempts_exhausted(backend: &Backend, context: &CallContext, wait: Duration) -> Failure {
+pub(crate) fn attempts_exhausted(call: &Call, wait: Duration) -> Failure {
     let minutes = wait.as_secs() / 60 + 1;
-    backend.record_denial(context, "TRIES_EXHAUSTED");
+    call.record_denial("TRIES_EXHAUSTED");
     Failure::refused(
         RefusalClass::PermissionDenied,
         "TRIES_EXHAUSTED",
@@ -63,29 +62,27 @@ pub(crate) fn receipt_unknown() -> Failure {
 /// Verifies a receipt's number and code, and returns its case. The attempt may first have to wait for its turn;
 /// see [`guessing`].
 pub(crate) async fn verify_receipt(
-    backend: &Backend,
-    context: &CallContext,
+    call: &Call,
     guard: &ReceiptGuard,
     receipt: Option<&v1::Receipt>,
-) -> Result<(Case, CaseNumber), Failure> {
+) -> Result<(Case, CaseNumber)> {
     let receipt = receipt.cloned().unwrap_or_default();
     let unknown = || {
-        backend.record_denial(context, "RECEIPT_UNKNOWN");
+        call.record_denial("RECEIPT_UNKNOWN");
         receipt_unknown()
     };
     // A malformed number names no case, so it is no guess.
     let number = receipt.number.parse::<CaseNumber>().map_err(|_| unknown())?;
-    let (displayed, address) = (number.to_string(), address_key(context));
+    let (displayed, address) = (number.to_string(), address_key(&call.context));
     let admitted = guard.admit(&displayed, &address, Instant::now());
-    let wait = admitted.map_err(|wait| attempts_exhausted(backend, context, wait))?;
+    let wait = admitted.map_err(|wait| attempts_exhausted(call, wait))?;
     if !wait.is_zero() {
         tokio::time::sleep(wait).await;
     }
     let code = typed::digits(&receipt.code);
-    let case =
-        backend.case_by_number(number)?.filter(|case| case.receipt_code() == code).ok_or_else(unknown)?;
+    let case = call.case_by_number(number)?.filter(|case| case.receipt_code() == code).ok_or_else(unknown)?;
     guard.succeeded(&displayed, &address);
-    context.audit.access_granted();
+    call.context.audit.access_granted();
     Ok((case, number))
 }
 
@@ -113,19 +110,19 @@ pub(crate) fn visit_purpose(case: &Case) -> Purpose {
 
 impl Backend {
     /// Returns the accepted case with this number, if there is one.
-    pub(crate) fn case_by_number(&self, number: CaseNumber) -> Result<Option<Case>, Failure> {
+    pub(crate) fn case_by_number(&self, number: CaseNumber) -> Result<Option<Case>> {
         let found = self.blocking_read(|| self.query.list_cases(&CaseFilter::Number(number), None, 1))?;
         Ok(found.cases.into_iter().next().map(|read| read.value))
     }
 
     /// Returns the visits booked for a case. Its applicant may have been directed to another office since.
-    fn visits(&self, case: &Case, number: CaseNumber) -> Result<Vec<v1::Booking>, Failure> {
+    fn visits(&self, case: &Case, number: CaseNumber) -> Result<Vec<v1::Booking>> {
         let found: Result<Vec<_>, _> =
             visited_offices(case).map(|office| self.visits_in(office, number)).collect();
         Ok(found?.concat())
     }
 
-    fn visits_in(&self, office: &str, number: CaseNumber) -> Result<Vec<v1::Booking>, Failure> {
+    fn visits_in(&self, office: &str, number: CaseNumber) -> Result<Vec<v1::Booking>> {
         let queue = self.blocking_read(|| self.query.queue(office, Subset::Slots))?;
         let reference = number.to_string();
         Ok(queue.map_or_else(Vec::new, |queue| {
@@ -170,18 +167,18 @@ fn history(case: &Case) -> Vec<v1::ProgressEntry> {
 }
 
 async fn get_progress(
-    (backend, limiters): (Arc<NodeBackend>, ReceiptLimiters),
-    context: CallContext,
+    call: NodeRead,
+    limiters: ReceiptLimiters,
     message: v1::GetProgressRequest,
-) -> Result<v1::GetProgressResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let meta = backend.read_meta();
-    let (case, number) = verify_receipt(&backend, &context, &limiters, message.receipt.as_ref()).await?;
-    backend.record_read(&context, case.id())?;
-    let world = backend.query.world();
-    let mut displayed = cases::convert::case(&case, &world.catalogue, context.language);
+) -> Result<v1::GetProgressResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let meta = call.read_meta();
+    let (case, number) = verify_receipt(&call, &limiters, message.receipt.as_ref()).await?;
+    call.record_read(case.id())?;
+    let world = call.query.world();
+    let mut displayed = cases::convert::case(&case, &world.catalogue, call.context.language);
     if let Some(owed) = displayed.obligations.as_mut().filter(|owed| owed.refundable_kopecks > 0)
-        && !backend.rivals(&case)?.is_empty()
+        && !call.rivals(&case)?.is_empty()
     {
         owed.refundable_kopecks = 0;
     }
@@ -191,7 +188,7 @@ async fn get_progress(
     let office_days = if world.directory.queue_settings(&office.code).hours.is_empty() {
         Vec::new()
     } else {
-        let timetable = world.directory.timetable(&office.code, &world.catalogue, backend.platform.level());
+        let timetable = world.directory.timetable(&office.code, &world.catalogue, call.platform.level());
         queue::settings::open_days(&timetable, local_date(now_ms(), office.utc_offset_minutes))
     };
     Ok(v1::GetProgressResponse {
@@ -215,7 +212,7 @@ async fn get_progress(
         obligations: displayed.obligations,
         accepted_at: case.head().due.as_ref().and_then(|due| timestamp(due.accepted_ms)),
         changed_at: displayed.changed_at,
-        visits: backend.visits(&case, number)?,
+        visits: call.visits(&case, number)?,
         office: office.code,
         office_name: office.name,
         office_address: office.address,
@@ -225,33 +222,33 @@ async fn get_progress(
 }
 
 async fn list_visit_slots(
-    (backend, limiters): (Arc<NodeBackend>, ReceiptLimiters),
-    context: CallContext,
+    call: NodeRead,
+    limiters: ReceiptLimiters,
     message: v1::ListVisitSlotsRequest,
-) -> Result<v1::ListVisitSlotsResponse, Failure> {
+) -> Result<v1::ListVisitSlotsResponse> {
     let day = date("day", &message.day)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let meta = backend.read_meta();
-    let (case, _) = verify_receipt(&backend, &context, &limiters, message.receipt.as_ref()).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let meta = call.read_meta();
+    let (case, _) = verify_receipt(&call, &limiters, message.receipt.as_ref()).await?;
     let office = case.applicant_office();
-    let queue = backend.blocking_read(|| backend.query.queue(office, Subset::Slots))?;
+    let queue = call.blocking_read(|| call.query.queue(office, Subset::Slots))?;
     let queue = queue.map_or_else(|| Queue::empty(office), |read| read.value);
-    let slots = backend.free_slots(&queue, (visit_purpose(&case), &case.head().service), day);
+    let slots = call.free_slots(&queue, (visit_purpose(&case), &case.head().service), day);
     Ok(v1::ListVisitSlotsResponse { meta, slots: slots.into_iter().filter_map(timestamp).collect() })
 }
 
 async fn book_visit(
-    (backend, limiters): (Arc<NodeBackend>, ReceiptLimiters),
-    context: CallContext,
+    call: NodeCall,
+    limiters: ReceiptLimiters,
     mut message: v1::BookVisitRequest,
-) -> Result<v1::BookVisitResponse, Failure> {
+) -> Result<v1::BookVisitResponse> {
     let meta = message.meta.take();
-    let request = as_portal(WriteRequest::of(&context, meta, &message)?);
-    backend.read_barrier(&context, None).await?;
-    let (case, number) = verify_receipt(&backend, &context, &limiters, message.receipt.as_ref()).await?;
+    let request = as_portal(WriteRequest::of(&call.context, meta, &message)?);
+    call.read_barrier(None).await?;
+    let (case, number) = verify_receipt(&call, &limiters, message.receipt.as_ref()).await?;
     let office = case.applicant_office();
     // A retry skips this check, because it would find the booking made by its first attempt.
-    if request.attempt == 1 && !backend.visits(&case, number)?.is_empty() {
+    if request.attempt == 1 && !call.visits(&case, number)?.is_empty() {
         return Err(Failure::refused(
             RefusalClass::FailedPrecondition,
             "VISIT_BOOKED",
@@ -266,28 +263,28 @@ async fn book_visit(
         category: String::new(),
         reference: number.to_string(),
     };
-    let (booking, meta) = backend.booking_command(&context, request, office, command).await?;
+    let (booking, meta) = call.with_request(request).booking_command(office, command).await?;
     Ok(v1::BookVisitResponse { meta, booking })
 }
 
 async fn cancel_visit(
-    (backend, limiters): (Arc<NodeBackend>, ReceiptLimiters),
-    context: CallContext,
+    call: NodeCall,
+    limiters: ReceiptLimiters,
     mut message: v1::CancelVisitRequest,
-) -> Result<v1::CancelVisitResponse, Failure> {
+) -> Result<v1::CancelVisitResponse> {
     let meta = message.meta.take();
-    let request = as_portal(WriteRequest::of(&context, meta, &message)?);
-    backend.read_barrier(&context, None).await?;
-    let (case, number) = verify_receipt(&backend, &context, &limiters, message.receipt.as_ref()).await?;
+    let request = as_portal(WriteRequest::of(&call.context, meta, &message)?);
+    call.read_barrier(None).await?;
+    let (case, number) = verify_receipt(&call, &limiters, message.receipt.as_ref()).await?;
     let booking = queue::convert::booking_from(message.booking)?;
     let mut booked_in = None;
     for office in visited_offices(&case) {
-        let queue = backend.blocking_read(|| backend.query.queue(office, Subset::Slots))?;
+        let queue = call.blocking_read(|| call.query.queue(office, Subset::Slots))?;
         let own = queue.as_ref().and_then(|queue| queue.value.booking(&booking));
         booked_in = booked_in.or(own.filter(|own| own.reference == number.to_string()).map(|_| office));
     }
     let office = booked_in.ok_or_else(case_unknown)?;
     let command = Command::CancelBooking { booking };
-    let (booking, meta) = backend.booking_command(&context, request, office, command).await?;
+    let (booking, meta) = call.with_request(request).booking_command(office, command).await?;
     Ok(v1::CancelVisitResponse { meta, booking })
 }

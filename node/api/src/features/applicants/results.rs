@@ -3,8 +3,13 @@
 
 use super::{ReceiptLimiters, as_portal, verify_receipt};
 use crate::{
-    attempts::address_key, backend::WriteRequest, blobs::RangeReader, failure::Failure, lookup::case_ref,
-    middleware::CallContext, node_backend::NodeBackend,
+    attempts::address_key,
+    backend::WriteRequest,
+    blobs::RangeReader,
+    call::{Call, NodeWrite},
+    failure::{Failure, Result},
+    lookup::case_ref,
+    node_backend::NodeBackend,
 };
 use okno_domain::{
     case::{Case, Command},
@@ -27,10 +32,8 @@ const RESULT_BYTES_MAX: u64 = 15 << 20;
 /// The maximum length of a typed number or code.
 const TYPED_MAX: usize = 40;
 
-type State = (Arc<NodeBackend>, ReceiptLimiters);
-
 /// Returns the files that an applicant may download.
-pub(super) fn files<'a>(case: &'a Case, catalogue: &Catalogue) -> Result<Vec<&'a FileRef>, Failure> {
+pub(super) fn files<'a>(case: &'a Case, catalogue: &Catalogue) -> Result<Vec<&'a FileRef>> {
     let files = case.electronic_result(catalogue).map_err(Failure::Refused)?;
     let fits = files.iter().map(|file| file.size).sum::<u64>() <= RESULT_BYTES_MAX;
     if fits && catalogue.sends_codes() {
@@ -42,33 +45,32 @@ pub(super) fn files<'a>(case: &'a Case, catalogue: &Catalogue) -> Result<Vec<&'a
 
 /// Returns the receipt's case, if it offers its result to this number.
 async fn admit(
-    (backend, limiters): &State,
-    context: &CallContext,
+    call: &Call,
+    limiters: &ReceiptLimiters,
     receipt: Option<&v1::Receipt>,
     phone: &str,
-) -> Result<Case, Failure> {
+) -> Result<Case> {
     expect_len("phone", phone, TYPED_MAX).map_err(Failure::Refused)?;
-    backend.read_barrier(context, None).await?;
-    let (case, _) = verify_receipt(backend, context, limiters, receipt).await?;
-    backend.require_level(context, level::RULES).await?;
-    files(&case, &backend.query.world().catalogue)?;
+    call.read_barrier(None).await?;
+    let (case, _) = verify_receipt(call, limiters, receipt).await?;
+    call.require_level(level::RULES).await?;
+    files(&case, &call.query.world().catalogue)?;
     case.party_by_phone(phone).map_err(Failure::Refused)?;
     Ok(case)
 }
 
 pub(super) async fn send_code(
-    state: State,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
+    limiters: ReceiptLimiters,
     message: v1::SendResultCodeRequest,
-) -> Result<v1::SendResultCodeResponse, Failure> {
-    let case = admit(&state, &context, message.receipt.as_ref(), &message.phone).await?;
-    let command = GuestCommand::SendCode { phone: message.phone, address: address_key(&context) };
-    let (_, meta) = state.0.guest_command(&context, request, case.applicant_office(), command).await?;
+) -> Result<v1::SendResultCodeResponse> {
+    let case = admit(&call, &limiters, message.receipt.as_ref(), &message.phone).await?;
+    let command = GuestCommand::SendCode { phone: message.phone, address: address_key(&call.context) };
+    let (_, meta) = call.guest_command(case.applicant_office(), command).await?;
     Ok(v1::SendResultCodeResponse { meta })
 }
 
-async fn archive(backend: &Arc<NodeBackend>, files: &[&FileRef]) -> Result<Vec<u8>, Failure> {
+async fn archive(backend: &Arc<NodeBackend>, files: &[&FileRef]) -> Result<Vec<u8>> {
     let internal = |error: &dyn std::fmt::Display| Failure::Internal { detail: error.to_string() };
     let options = zip::write::SimpleFileOptions::default().compression_method(zip::CompressionMethod::Stored);
     let (mut zip, mut names) = (zip::ZipWriter::new(Cursor::new(Vec::new())), BTreeSet::new());
@@ -87,37 +89,31 @@ async fn archive(backend: &Arc<NodeBackend>, files: &[&FileRef]) -> Result<Vec<u
 }
 
 pub(super) async fn download(
-    state: State,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
+    limiters: ReceiptLimiters,
     message: v1::DownloadResultRequest,
-) -> Result<v1::DownloadResultResponse, Failure> {
-    let (backend, v1::DownloadResultRequest { receipt, phone, code, .. }) = (&state.0, message);
+) -> Result<v1::DownloadResultResponse> {
+    let v1::DownloadResultRequest { receipt, phone, code, .. } = message;
     expect_len("code", &code, TYPED_MAX).map_err(Failure::Refused)?;
-    let case = admit(&state, &context, receipt.as_ref(), &phone).await?;
+    let case = admit(&call, &limiters, receipt.as_ref(), &phone).await?;
     let proof = GuestCommand::UseCode { phone: phone.clone(), code };
-    if let (Reply::CodeWrong { guesses_left }, _) =
-        backend.guest_command(&context, request.clone(), case.applicant_office(), proof).await?
+    if let (Reply::CodeWrong { guesses_left }, _) = call.guest_command(case.applicant_office(), proof).await?
     {
         return Err(Failure::Refused(
             refuse(PHONE_CODE_WRONG).with("guesses_left", guesses_left.to_string()),
         ));
     }
     // Nothing counts as handed out before it has been read.
-    let files = files(&case, &backend.query.world().catalogue)?;
-    let archive = archive(backend, &files).await?;
+    let files = files(&case, &call.query.world().catalogue)?;
+    let archive = archive(&call.node, &files).await?;
     let files =
-        files.iter().map(|file| file.id).filter(|_| backend.platform.level() >= level::LEDGERS).collect();
-    backend.record_read(&context, case.id())?;
+        files.iter().map(|file| file.id).filter(|_| call.platform.level() >= level::LEDGERS).collect();
+    call.record_read(case.id())?;
     // The code has taken the request's id, and this command can be repeated.
-    let request = WriteRequest { request_id: uuid::Uuid::now_v7(), ..request };
-    let (_, meta) = backend
-        .command_to::<Case>(
-            &context,
-            as_portal(request),
-            case_ref(case.id())?,
-            Command::Collect { phone, files },
-        )
+    let request = WriteRequest { request_id: uuid::Uuid::now_v7(), ..call.request.clone() };
+    let (_, meta) = call
+        .with_request(as_portal(request))
+        .command_to::<Case>(case_ref(case.id())?, Command::Collect { phone, files })
         .await?;
     Ok(v1::DownloadResultResponse { meta, archive: archive.into() })
 }

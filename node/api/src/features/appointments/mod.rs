@@ -6,15 +6,14 @@ mod reads;
 
 use crate::{
     attempts::{AttemptLimiter, address_key},
-    backend::{Backend, WriteRequest, unexpected_reply},
-    failure::Failure,
+    backend::{Backend, unexpected_reply},
+    call::{Call, NodeWrite, WriteCall},
+    failure::{Failure, Result},
     features::{
         applicants::{ReceiptLimiters, as_portal, verify_receipt, visit_purpose},
         queue::convert::moment_from,
     },
     lookup::office_unknown,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     rpc::Routes,
     wire::required,
 };
@@ -50,8 +49,6 @@ struct Shared {
     page: String,
 }
 
-type State = (Arc<NodeBackend>, Arc<Shared>);
-
 /// Registers the handlers of `okno.v1.AppointmentService`.
 pub fn routes(routes: &mut Routes, receipts: ReceiptLimiters, public_address: &str) {
     let shared = Shared {
@@ -79,14 +76,14 @@ pub fn routes(routes: &mut Routes, receipts: ReceiptLimiters, public_address: &s
 }
 
 /// Counts a call against a limit, or refuses it.
-fn admit(limiter: &AttemptLimiter, key: &str) -> Result<(), Failure> {
+fn admit(limiter: &AttemptLimiter, key: &str) -> Result<()> {
     let now = Instant::now();
     limiter.check(key, now).map_err(|_| Failure::Refused(refuse(BOOKING_QUOTA).with("limit", "requests")))?;
     limiter.record_failure(key, now);
     Ok(())
 }
 
-fn short(field: &str, text: &str) -> Result<(), Failure> {
+fn short(field: &str, text: &str) -> Result<()> {
     if text.len() > INPUT_BYTES_MAX {
         return Err(Failure::field(field, "слишком длинно", "expected at most 200 bytes"));
     }
@@ -113,14 +110,14 @@ struct Addressed {
 
 impl Backend {
     /// Returns the office and the guest's id that a booking's link names.
-    fn open_link(&self, link: &str) -> Result<(String, u64), Failure> {
+    fn open_link(&self, link: &str) -> Result<(String, u64)> {
         short("link", link)?;
         let world = self.query.world();
         let opened = world.directory.key().and_then(|key| key.open_booking_link(link));
         opened.map(|(office, id)| (office.to_owned(), id)).ok_or_else(booking_unknown)
     }
 
-    fn guest_booking(&self, office: &str, id: u64) -> Result<(Booking, Option<Hindrance>), Failure> {
+    fn guest_booking(&self, office: &str, id: u64) -> Result<(Booking, Option<Hindrance>)> {
         let found = self.blocking_read(|| {
             self.read_queue(office, Subset::Slots, |queue, context| {
                 queue.guest_booking(id).map(|booking| (booking.clone(), queue.hindrance(booking, context)))
@@ -130,7 +127,7 @@ impl Backend {
     }
 
     /// Returns the number to which a booking's messages go, or an empty string. Only their bodies have it.
-    fn phone_of(&self, office: &str, booking: &Booking) -> Result<String, Failure> {
+    fn phone_of(&self, office: &str, booking: &Booking) -> Result<String> {
         let name = &booking.booking;
         let body = self.blocking_read(|| {
             self.read_queue(office, Subset::Texts(name.day), |queue, _| queue.text_of(name).cloned())
@@ -140,7 +137,7 @@ impl Backend {
         Ok(order.map(|order| order.to).unwrap_or_default())
     }
 
-    fn office_to_book(&self, typed: &str) -> Result<String, Failure> {
+    fn office_to_book(&self, typed: &str) -> Result<String> {
         short("office", required("office", typed)?)?;
         let world = self.query.world();
         // An old link to a closed office leads to its successor.
@@ -149,27 +146,25 @@ impl Backend {
         let office = office.map(|office| office.code.clone());
         office.ok_or_else(|| office_unknown(&world.directory, typed))
     }
+}
 
+impl WriteCall {
     pub(crate) async fn guest_command(
         &self,
-        context: &CallContext,
-        request: WriteRequest,
         office: &str,
         command: GuestCommand,
-    ) -> Result<(Reply, Option<v1::WriteMeta>), Failure> {
+    ) -> Result<(Reply, Option<v1::WriteMeta>)> {
         let target = EntityRef { kind: Kind::Queue, id: office.to_owned() };
-        self.command_to::<Queue>(context, as_portal(request), target, Command::Guest(command)).await
+        self.with_request(as_portal(self.request.clone()))
+            .command_to::<Queue>(target, Command::Guest(command))
+            .await
     }
 }
 
-async fn subject_of(
-    (backend, shared): &State,
-    context: &CallContext,
-    subject: v1::AppointmentSubject,
-) -> Result<Subject, Failure> {
+async fn subject_of(call: &Call, shared: &Shared, subject: v1::AppointmentSubject) -> Result<Subject> {
     if !subject.link.is_empty() {
-        let (office, id) = backend.open_link(&subject.link)?;
-        let (booking, _) = backend.guest_booking(&office, id)?;
+        let (office, id) = call.open_link(&subject.link)?;
+        let (booking, _) = call.guest_booking(&office, id)?;
         return Ok(Subject {
             office,
             purpose: booking.purpose,
@@ -178,8 +173,7 @@ async fn subject_of(
         });
     }
     if subject.receipt.is_some() {
-        let (case, number) =
-            verify_receipt(backend, context, &shared.receipts, subject.receipt.as_ref()).await?;
+        let (case, number) = verify_receipt(call, &shared.receipts, subject.receipt.as_ref()).await?;
         return Ok(Subject {
             office: case.applicant_office().to_owned(),
             purpose: visit_purpose(&case),
@@ -188,36 +182,33 @@ async fn subject_of(
         });
     }
     short("subject.service", required("subject.service", &subject.service)?)?;
-    let office = backend.office_to_book(&subject.office)?;
+    let office = call.office_to_book(&subject.office)?;
     Ok(Subject { office, purpose: Purpose::Apply, service: subject.service, case_number: String::new() })
 }
 
 async fn send_code(
-    (backend, shared): State,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
+    shared: Arc<Shared>,
     message: v1::SendAppointmentCodeRequest,
-) -> Result<v1::SendAppointmentCodeResponse, Failure> {
+) -> Result<v1::SendAppointmentCodeResponse> {
     short("phone", &message.phone)?;
-    let address = address_key(&context);
+    let address = address_key(&call.context);
     admit(&shared.changes, &address)?;
     if let Some(number) = notice::mobile(&message.phone) {
         admit(&shared.codes, &number)?;
     }
-    backend.read_barrier(&context, None).await?;
-    let office = backend.office_to_book(&message.office)?;
+    call.read_barrier(None).await?;
+    let office = call.office_to_book(&message.office)?;
     let command = GuestCommand::SendCode { phone: message.phone, address };
-    let (_, meta) = backend.guest_command(&context, request, &office, command).await?;
+    let (_, meta) = call.guest_command(&office, command).await?;
     Ok(v1::SendAppointmentCodeResponse { meta })
 }
 
 async fn book(
-    state: State,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
+    shared: Arc<Shared>,
     message: v1::BookAppointmentRequest,
-) -> Result<v1::BookAppointmentResponse, Failure> {
-    let (backend, shared) = &state;
+) -> Result<v1::BookAppointmentResponse> {
     short("phone", &message.phone).and(short("code", &message.code))?;
     let (subject, slot_ms) = (message.subject.unwrap_or_default(), moment_from("slot", message.slot)?);
     if !subject.link.is_empty() {
@@ -227,16 +218,16 @@ async fn book(
             "expected none: use MoveAppointment",
         ));
     }
-    let address = address_key(&context);
+    let address = address_key(&call.context);
     admit(&shared.changes, &address)?;
-    backend.read_barrier(&context, None).await?;
-    backend.ensure_key().await;
-    let Subject { office, purpose, service, case_number } = subject_of(&state, &context, subject).await?;
+    call.read_barrier(None).await?;
+    call.ensure_key().await;
+    let Subject { office, purpose, service, case_number } = subject_of(&call, &shared, subject).await?;
     let to = Recipient { phone: message.phone, page: shared.page.clone() };
     let booking = GuestBooking { purpose, service, slot_ms, case_number, address, code: message.code, to };
-    match backend.guest_command(&context, request, &office, GuestCommand::Book(Box::new(booking))).await? {
+    match call.guest_command(&office, GuestCommand::Book(Box::new(booking))).await? {
         (Reply::Booking(booking), meta) => {
-            let world = backend.query.world();
+            let world = call.query.world();
             let (key, guest) = world.directory.key().zip(booking.guest).ok_or_else(unexpected_reply)?;
             Ok(v1::BookAppointmentResponse { meta, link: key.booking_link(&office, guest.id) })
         }
@@ -248,32 +239,29 @@ async fn book(
 }
 
 async fn move_to(
-    (backend, shared): State,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
+    shared: Arc<Shared>,
     message: v1::MoveAppointmentRequest,
-) -> Result<v1::MoveAppointmentResponse, Failure> {
+) -> Result<v1::MoveAppointmentResponse> {
     let slot_ms = moment_from("slot", message.slot)?;
-    admit(&shared.changes, &address_key(&context))?;
-    backend.read_barrier(&context, None).await?;
-    let (office, id) = backend.open_link(&message.link)?;
-    let (booking, _) = backend.guest_booking(&office, id)?;
-    let to = Recipient { phone: backend.phone_of(&office, &booking)?, page: shared.page.clone() };
-    let (_, meta) =
-        backend.guest_command(&context, request, &office, GuestCommand::Move { id, slot_ms, to }).await?;
+    admit(&shared.changes, &address_key(&call.context))?;
+    call.read_barrier(None).await?;
+    let (office, id) = call.open_link(&message.link)?;
+    let (booking, _) = call.guest_booking(&office, id)?;
+    let to = Recipient { phone: call.phone_of(&office, &booking)?, page: shared.page.clone() };
+    let (_, meta) = call.guest_command(&office, GuestCommand::Move { id, slot_ms, to }).await?;
     Ok(v1::MoveAppointmentResponse { meta })
 }
 
 async fn cancel(
-    (backend, shared): State,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
+    shared: Arc<Shared>,
     message: v1::CancelAppointmentRequest,
-) -> Result<v1::CancelAppointmentResponse, Failure> {
+) -> Result<v1::CancelAppointmentResponse> {
     // Cancelling counts as a read, so that an address that has used up its changes can still free its slots.
-    admit(&shared.reads, &address_key(&context))?;
-    backend.read_barrier(&context, None).await?;
-    let (office, id) = backend.open_link(&message.link)?;
-    let (_, meta) = backend.guest_command(&context, request, &office, GuestCommand::Cancel { id }).await?;
+    admit(&shared.reads, &address_key(&call.context))?;
+    call.read_barrier(None).await?;
+    let (office, id) = call.open_link(&message.link)?;
+    let (_, meta) = call.guest_command(&office, GuestCommand::Cancel { id }).await?;
     Ok(v1::CancelAppointmentResponse { meta })
 }

@@ -1,12 +1,12 @@
 //! The reads of `okno.v1.AppointmentService`. Every field is listed explicitly, because anybody may call them.
 
-use super::{State, Subject, admit, short, subject_of};
+use super::{Shared, Subject, admit, short, subject_of};
 use crate::{
     attempts::address_key,
     backend::Backend,
-    failure::Failure,
+    call::NodeCall,
+    failure::{Failure, Result},
     features::queue::convert,
-    middleware::CallContext,
     wire::{date_opt, required, timestamp},
 };
 use okno_domain::{
@@ -17,6 +17,7 @@ use okno_domain::{
     refusal::{SERVICE_UNKNOWN, TICKET_UNKNOWN, refuse},
 };
 use okno_proto::v1;
+use std::sync::Arc;
 
 /// The maximum number of offices in a response, which bounds its cost and the size of the page.
 const OFFICES_MAX: usize = 40;
@@ -54,18 +55,18 @@ impl Backend {
 }
 
 pub(super) async fn list_offices(
-    (backend, shared): State,
-    context: CallContext,
+    call: NodeCall,
+    shared: Arc<Shared>,
     message: v1::ListAppointmentOfficesRequest,
-) -> Result<v1::ListAppointmentOfficesResponse, Failure> {
+) -> Result<v1::ListAppointmentOfficesResponse> {
     short("service", required("service", &message.service)?).and(short("find", &message.find))?;
-    admit(&shared.reads, &address_key(&context))?;
-    backend.read_barrier(&context, None).await?;
-    let (meta, world, service) = (backend.read_meta(), backend.query.world(), message.service.as_str());
+    admit(&shared.reads, &address_key(&call.context))?;
+    call.read_barrier(None).await?;
+    let (meta, world, service) = (call.read_meta(), call.query.world(), message.service.as_str());
     let service_name =
-        backend.appointment_service(service).ok_or_else(|| Failure::Refused(refuse(SERVICE_UNKNOWN)))?;
+        call.appointment_service(service).ok_or_else(|| Failure::Refused(refuse(SERVICE_UNKNOWN)))?;
     let plain = |text: &str| text.to_lowercase().replace('ё', "е");
-    let (words, today) = (plain(&message.find), backend.catalogue_day());
+    let (words, today) = (plain(&message.find), call.catalogue_day());
     let mut matching = world.directory.open_offices().filter(|one| {
         let text = plain(&format!("{} {}", one.name, one.address));
         words.split_whitespace().all(|word| text.contains(word))
@@ -73,12 +74,12 @@ pub(super) async fn list_offices(
     });
     let mut offices = Vec::new();
     for one in matching.by_ref().take(OFFICES_MAX) {
-        let nearest = backend.blocking_read(|| {
-            backend.nearest_slot(&one.code, |queue, day, context| {
+        let nearest = call.blocking_read(|| {
+            call.nearest_slot(&one.code, |queue, day, context| {
                 queue.free_slots_for((Purpose::Apply, service), day, 1, context).first().copied()
             })
         })?;
-        let nearest_slot = nearest.filter(|_| backend.books_guests()).and_then(timestamp);
+        let nearest_slot = nearest.filter(|_| call.books_guests()).and_then(timestamp);
         offices.push(v1::AppointmentOffice { nearest_slot, ..office(one) });
     }
     offices.sort_by_key(|one| one.nearest_slot.map_or(i64::MAX, |slot| slot.seconds));
@@ -87,20 +88,19 @@ pub(super) async fn list_offices(
 }
 
 pub(super) async fn list_times(
-    state: State,
-    context: CallContext,
+    call: NodeCall,
+    shared: Arc<Shared>,
     message: v1::ListAppointmentTimesRequest,
-) -> Result<v1::ListAppointmentTimesResponse, Failure> {
-    let (backend, shared) = &state;
+) -> Result<v1::ListAppointmentTimesResponse> {
     let wanted = date_opt("day", &message.day)?;
-    admit(&shared.reads, &address_key(&context))?;
-    backend.read_barrier(&context, None).await?;
-    let meta = backend.read_meta();
+    admit(&shared.reads, &address_key(&call.context))?;
+    call.read_barrier(None).await?;
+    let meta = call.read_meta();
     let Subject { office, purpose, service, case_number } =
-        subject_of(&state, &context, message.subject.unwrap_or_default()).await?;
+        subject_of(&call, &shared, message.subject.unwrap_or_default()).await?;
     let service_name =
-        backend.appointment_service(&service).ok_or_else(|| Failure::Refused(refuse(SERVICE_UNKNOWN)))?;
-    let (level_low, bookable) = (!backend.books_guests(), backend.bookable_days(&office));
+        call.appointment_service(&service).ok_or_else(|| Failure::Refused(refuse(SERVICE_UNKNOWN)))?;
+    let (level_low, bookable) = (!call.books_guests(), call.bookable_days(&office));
     let answer = |queue: &Queue, hall: &Context<'_>| {
         let open = if level_low { !case_number.is_empty() } else { queue.takes_guests(hall) };
         let free = |day, most| queue.free_slots_for((purpose, service.as_str()), day, most, hall);
@@ -113,7 +113,7 @@ pub(super) async fn list_times(
         let day = wanted.filter(|day| days.contains(day)).or(days.first().copied());
         v1::ListAppointmentTimesResponse {
             meta,
-            office: backend.appointment_office(&office),
+            office: call.appointment_office(&office),
             service_name: Some(service_name),
             days: days.iter().map(ToString::to_string).collect(),
             day: day.map(|day| day.to_string()).unwrap_or_default(),
@@ -122,19 +122,19 @@ pub(super) async fn list_times(
             level_low,
         }
     };
-    backend.blocking_read(|| backend.read_queue(&office, Subset::Slots, answer))
+    call.blocking_read(|| call.read_queue(&office, Subset::Slots, answer))
 }
 
 pub(super) async fn get_appointment(
-    (backend, shared): State,
-    context: CallContext,
+    call: NodeCall,
+    shared: Arc<Shared>,
     message: v1::GetAppointmentRequest,
-) -> Result<v1::GetAppointmentResponse, Failure> {
-    admit(&shared.reads, &address_key(&context))?;
-    backend.read_barrier(&context, None).await?;
-    let (meta, world) = (backend.read_meta(), backend.query.world());
-    let (office, id) = backend.open_link(&message.link)?;
-    let (booking, hindrance) = backend.guest_booking(&office, id)?;
+) -> Result<v1::GetAppointmentResponse> {
+    admit(&shared.reads, &address_key(&call.context))?;
+    call.read_barrier(None).await?;
+    let (meta, world) = (call.read_meta(), call.query.world());
+    let (office, id) = call.open_link(&message.link)?;
+    let (booking, hindrance) = call.guest_booking(&office, id)?;
     let settings = world.directory.queue_settings(&office);
     Ok(v1::GetAppointmentResponse {
         meta,
@@ -142,8 +142,8 @@ pub(super) async fn get_appointment(
             reference: String::new(),
             ..convert::booking(&office, &booking, hindrance)
         }),
-        office: backend.appointment_office(&office),
-        service_name: backend.appointment_service(&booking.service),
+        office: call.appointment_office(&office),
+        service_name: call.appointment_service(&booking.service),
         minutes: u32::from(settings.step_minutes(&booking.service)),
         early_minutes: u32::from(settings.booking.early_minutes),
         moves: booking.guest.map_or(0, |guest| u32::from(guest.moves)),
@@ -152,14 +152,14 @@ pub(super) async fn get_appointment(
 }
 
 pub(super) async fn get_place(
-    (backend, shared): State,
-    context: CallContext,
+    call: NodeCall,
+    shared: Arc<Shared>,
     message: v1::GetPlaceRequest,
-) -> Result<v1::GetPlaceResponse, Failure> {
+) -> Result<v1::GetPlaceResponse> {
     short("link", &message.link)?;
-    admit(&shared.reads, &address_key(&context))?;
-    backend.read_barrier(&context, None).await?;
-    let (meta, world) = (backend.read_meta(), backend.query.world());
+    admit(&shared.reads, &address_key(&call.context))?;
+    call.read_barrier(None).await?;
+    let (meta, world) = (call.read_meta(), call.query.world());
     let unknown = || Failure::Refused(refuse(TICKET_UNKNOWN));
     let opened = world.directory.key().and_then(|key| key.open_place_link(&message.link));
     let (office, name) = opened.ok_or_else(unknown)?;
@@ -167,7 +167,7 @@ pub(super) async fn get_place(
         let ticket = queue.ticket(&name)?;
         let mut wait = v1::TicketWait { number: name.number.clone(), ..Default::default() };
         let mut place =
-            v1::GetPlaceResponse { meta, office: backend.appointment_office(office), ..Default::default() };
+            v1::GetPlaceResponse { meta, office: call.appointment_office(office), ..Default::default() };
         if !queue.is_offline() {
             place.state = convert::state(&ticket.state).into();
             place.window = ticket.state.window().unwrap_or_default().to_owned();
@@ -182,5 +182,5 @@ pub(super) async fn get_place(
         }
         Some(v1::GetPlaceResponse { wait: Some(wait), ..place })
     };
-    backend.blocking_read(|| backend.read_hall(office, answer))?.ok_or_else(unknown)
+    call.blocking_read(|| call.read_hall(office, answer))?.ok_or_else(unknown)
 }

@@ -1,7 +1,11 @@
 //! Lists the people whose data one caller reached, for the notice that the law requires after a leak.
 
-use super::{Inquiry, PAGE, State, audit_case, describe, period_ms, timestamp};
-use crate::{failure::Failure, middleware::CallContext, wire::required};
+use super::{Inquiry, PAGE, Permits, audit_case, describe, period_ms, timestamp};
+use crate::{
+    call::NodeCall,
+    failure::{Failure, Result},
+    wire::required,
+};
 use okno_domain::{method::Disclosure, people::Applicant};
 use okno_infra::security_log::{Action, Record, trail::Filter};
 use okno_proto::v1;
@@ -37,17 +41,16 @@ fn add(cases: &mut BTreeMap<Uuid, Reach>, record: &Record) {
 }
 
 pub(super) async fn list(
-    state: State,
-    context: CallContext,
+    call: NodeCall,
+    permits: Permits,
     mut message: v1::ListAffectedPeopleRequest,
-) -> Result<v1::ListAffectedPeopleResponse, Failure> {
-    let backend = &state.0;
+) -> Result<v1::ListAffectedPeopleResponse> {
     let (token, size) = (std::mem::take(&mut message.page_token), std::mem::take(&mut message.page_size));
     let canonical = message.encode_to_vec();
-    let page = backend.page(&context, size, PAGE, &canonical, &token)?;
+    let page = call.page(size, PAGE, &canonical, &token)?;
     let after =
         page.after.as_deref().map(Uuid::from_slice).transpose().map_err(|_| Failure::page_token_stale())?;
-    let (meta, time_ms) = (backend.read_meta(), Some(period_ms(message.period.as_ref())?));
+    let (meta, time_ms) = (call.read_meta(), Some(period_ms(message.period.as_ref())?));
     let work = move |inquiry: &mut Inquiry| {
         let principal = inquiry.principal(required("principal", message.principal.trim())?)?;
         let actions = vec![Action::Read, Action::Changed, Action::Exported];
@@ -71,17 +74,16 @@ pub(super) async fn list(
         }
         Ok((people, rest.next().and(last), cases.len() as u64))
     };
-    let ((people, next, cases), warnings) = Inquiry::run(&state, &context, None, work).await?;
+    let ((people, next, cases), warnings) = Inquiry::run(&call, &permits, None, work).await?;
     for case in people.iter().filter_map(|person| person.case.as_ref()) {
-        context.audit.note_cases(&case.case_id);
+        call.context.audit.note_cases(&case.case_id);
     }
-    let next_page_token =
-        next.map(|next| backend.next_page(&context, &canonical, next.as_bytes())).unwrap_or_default();
+    let next_page_token = next.map(|next| call.next_page(&canonical, next.as_bytes())).unwrap_or_default();
     Ok(v1::ListAffectedPeopleResponse { meta, people, next_page_token, cases, warnings })
 }
 
 impl Inquiry {
-    fn people_of(&self, id: &str, reach: &Reach) -> Result<Vec<v1::AffectedPerson>, Failure> {
+    fn people_of(&self, id: &str, reach: &Reach) -> Result<Vec<v1::AffectedPerson>> {
         let Some(case) = self.case(id)? else { return Ok(Vec::new()) };
         let (language, world) = (self.language, self.backend.query.world());
         let roles =

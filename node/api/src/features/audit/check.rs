@@ -1,23 +1,25 @@
 //! `CheckAuditTrail`: how complete this node's copy of the audit trail is.
 
-use crate::{failure::Failure, middleware::CallContext, node_backend::NodeBackend, wire::timestamp};
+use crate::{
+    call::NodeCall,
+    failure::{Failure, Result},
+    wire::timestamp,
+};
 use okno_infra::{error_chain, security_log::trail::LogStatus};
 use okno_proto::v1;
-use std::sync::Arc;
 use tokio::sync::Semaphore;
 
 /// A verification reads the whole trail and outlives a caller that gives up, so only one runs at a time.
 static VERIFYING: Semaphore = Semaphore::const_new(1);
 
 pub async fn check_audit_trail(
-    backend: Arc<NodeBackend>,
-    _context: CallContext,
+    call: NodeCall,
     message: v1::CheckAuditTrailRequest,
-) -> Result<v1::CheckAuditTrailResponse, Failure> {
+) -> Result<v1::CheckAuditTrailResponse> {
     let busy = |_| Failure::exhausted("OVERLOADED", "the audit trail is being verified already".to_owned());
     let permit = message.verify.then(|| VERIFYING.try_acquire()).transpose().map_err(busy)?;
-    let behind = backend.trail.catch_up().await;
-    let (meta, trail) = (backend.read_meta(), backend.trail.clone());
+    let behind = call.node.trail.catch_up().await;
+    let (meta, trail) = (call.read_meta(), call.node.trail.clone());
     let checked = tokio::task::spawn_blocking(move || {
         let _permit = permit;
         trail.status(message.verify).map_err(|error| error_chain(&error))
@@ -28,7 +30,7 @@ pub async fn check_audit_trail(
         log.problems.push("the node did not hand over its newest records".to_owned());
     }
     let logs = logs.into_iter().map(log_status).collect();
-    Ok(v1::CheckAuditTrailResponse { meta, logs, siem_backlog: backend.security.siem().backlog() })
+    Ok(v1::CheckAuditTrailResponse { meta, logs, siem_backlog: call.security.siem().backlog() })
 }
 
 fn log_status(LogStatus { node, first, last, committed, problems }: LogStatus) -> v1::AuditLogStatus {

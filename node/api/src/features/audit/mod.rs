@@ -10,8 +10,8 @@ mod unusual;
 
 use crate::{
     backend::Backend,
-    failure::{Failure, Language},
-    middleware::CallContext,
+    call::{Call, NodeCall},
+    failure::{Failure, Language, Result},
     node_backend::NodeBackend,
     rpc::Routes,
 };
@@ -37,8 +37,8 @@ const PERMIT_WAIT: Duration = Duration::from_secs(1);
 /// The maximum length of a text in a request, in characters.
 const TEXT_MAX: usize = 300;
 
-/// The state of the handlers: the backend and the permits for inquiries.
-type State = (Arc<NodeBackend>, Arc<Semaphore>);
+/// The permits for inquiries.
+type Permits = Arc<Semaphore>;
 
 /// Registers the handlers of `okno.v1.AuditService`.
 pub fn routes(routes: &mut Routes) {
@@ -53,38 +53,21 @@ pub fn routes(routes: &mut Routes) {
 }
 
 async fn check_audit_trail(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeCall,
     message: v1::CheckAuditTrailRequest,
-) -> Result<v1::CheckAuditTrailResponse, Failure> {
+) -> Result<v1::CheckAuditTrailResponse> {
     // The check works without a leader, but a node that may lag refuses only after a ReadIndex.
-    if backend.expect_audit_reader(&context).is_err() {
-        backend.read_barrier(&context, None).await?;
-        backend.expect_audit_reader(&context)?;
+    if call.expect_audit_reader().is_err() {
+        call.read_barrier(None).await?;
+        call.expect_audit_reader()?;
     }
-    check::check_audit_trail(backend, context, message).await
+    check::check_audit_trail(call, message).await
 }
 
 impl Backend {
-    /// Refuses a person who is neither a security officer nor an auditor. The method's rule limits the other callers.
-    fn expect_audit_reader(&self, context: &CallContext) -> Result<(), Failure> {
-        let caller = context.caller();
-        let role = self.query.world().directory.person(&caller.id).map(|person| person.role);
-        if caller.kind == Kind::Operator && !matches!(role, Some(Role::Security | Role::Auditor)) {
-            return Err(Failure::refused(
-                RefusalClass::PermissionDenied,
-                ACCESS_DENIED.code,
-                "Журнал аудита доступен специалисту по безопасности и аудитору",
-                "only security officers and auditors read the audit trail",
-            ));
-        }
-        context.audit.access_granted();
-        Ok(())
-    }
-
     /// Converts a typed employee's id or `<kind>/<id>` into a principal. A person who has left the directory is still found by
     /// id.
-    fn audit_principal(&self, text: &str) -> Result<Option<String>, Failure> {
+    fn audit_principal(&self, text: &str) -> Result<Option<String>> {
         let text = describe::principal(short("principal", text)?);
         let (kind, id) = text.split_once('/').unwrap_or(("operator", text));
         let (kind, id) = (kind.trim().to_lowercase(), id.trim());
@@ -111,8 +94,26 @@ impl Backend {
     }
 }
 
+impl Call {
+    /// Refuses a person who is neither a security officer nor an auditor. The method's rule limits the other callers.
+    fn expect_audit_reader(&self) -> Result<()> {
+        let caller = self.caller();
+        let role = self.query.world().directory.person(&caller.id).map(|person| person.role);
+        if caller.kind == Kind::Operator && !matches!(role, Some(Role::Security | Role::Auditor)) {
+            return Err(Failure::refused(
+                RefusalClass::PermissionDenied,
+                ACCESS_DENIED.code,
+                "Журнал аудита доступен специалисту по безопасности и аудитору",
+                "only security officers and auditors read the audit trail",
+            ));
+        }
+        self.context.audit.access_granted();
+        Ok(())
+    }
+}
+
 /// Trims a text of a request, and refuses one that is too long.
-fn short<'a>(path: &str, text: &'a str) -> Result<&'a str, Failure> {
+fn short<'a>(path: &str, text: &'a str) -> Result<&'a str> {
     match text.chars().nth(TEXT_MAX) {
         None => Ok(text.trim()),
         Some(_) => Err(Failure::field(
@@ -124,7 +125,7 @@ fn short<'a>(path: &str, text: &'a str) -> Result<&'a str, Failure> {
 }
 
 /// Converts a period into milliseconds since the Unix epoch.
-fn period_ms(period: Option<&v1::AuditPeriod>) -> Result<Range<u64>, Failure> {
+fn period_ms(period: Option<&v1::AuditPeriod>) -> Result<Range<u64>> {
     let ms = |at: prost_types::Timestamp| {
         let ms = at.seconds.saturating_mul(1_000).saturating_add(i64::from(at.nanos / 1_000_000));
         u64::try_from(ms).unwrap_or(0)
@@ -162,23 +163,23 @@ struct Inquiry {
 impl Inquiry {
     /// Checks the caller's access, notes the call for the trail, and runs `work`. Returns its result and the warnings.
     async fn run<T: Send + 'static>(
-        (backend, permits): &State,
-        context: &CallContext,
+        call: &NodeCall,
+        permits: &Permits,
         read: Option<&v1::ReadOptions>,
-        work: impl FnOnce(&mut Self) -> Result<T, Failure> + Send + 'static,
-    ) -> Result<(T, Vec<String>), Failure> {
-        backend.read_barrier(context, read).await?;
-        backend.expect_audit_reader(context)?;
-        backend.record_read(context, "audit")?;
+        work: impl FnOnce(&mut Self) -> Result<T> + Send + 'static,
+    ) -> Result<(T, Vec<String>)> {
+        call.read_barrier(read).await?;
+        call.expect_audit_reader()?;
+        call.record_read("audit")?;
         let permit = tokio::time::timeout(PERMIT_WAIT, permits.clone().acquire_owned()).await;
         let permit = permit.ok().and_then(Result::ok);
         let permit = permit.ok_or_else(|| Failure::exhausted("OVERLOADED", "other inquiries are running"))?;
-        let behind = backend.trail.catch_up().await;
+        let behind = call.node.trail.catch_up().await;
         let now = Instant::now();
-        let scan_until = now + context.deadline.saturating_duration_since(now) * 2 / 3;
+        let scan_until = now + call.context.deadline.saturating_duration_since(now) * 2 / 3;
         let mut inquiry = Self {
-            backend: backend.clone(),
-            language: context.language,
+            backend: call.node.clone(),
+            language: call.context.language,
             scan_until,
             partial: false,
             behind,
@@ -219,11 +220,7 @@ impl Inquiry {
     }
 
     /// Passes the matching records to `visit`, newest first, until it breaks or the time is up.
-    fn scan(
-        &mut self,
-        filter: &Filter,
-        mut visit: impl FnMut(Record) -> ControlFlow<()>,
-    ) -> Result<(), Failure> {
+    fn scan(&mut self, filter: &Filter, mut visit: impl FnMut(Record) -> ControlFlow<()>) -> Result<()> {
         // Two adjacent days in the wrong order give equal ends, because the end is not included.
         let reversed = self.language.t(
             "Конец периода раньше начала: поменяйте даты местами.",
@@ -244,7 +241,7 @@ impl Inquiry {
         })
     }
 
-    fn case(&self, id: &str) -> Result<Option<Case>, Failure> {
+    fn case(&self, id: &str) -> Result<Option<Case>> {
         // An office server reports the ids in its records, and the node cannot verify them.
         if uuid::Uuid::try_parse(id).is_err() {
             return Ok(None);

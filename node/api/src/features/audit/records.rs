@@ -1,7 +1,11 @@
 //! Lists the records of a case, a person or a caller.
 
-use super::{Inquiry, PAGE, State, audit_case, describe, period_ms, short, timestamp};
-use crate::{failure::Failure, lookup::case_ref, middleware::CallContext};
+use super::{Inquiry, PAGE, Permits, audit_case, describe, period_ms, short, timestamp};
+use crate::{
+    call::NodeCall,
+    failure::{Failure, Result},
+    lookup::case_ref,
+};
 use okno_domain::{
     number::CaseNumber,
     people::{NameQuery, applicant_key},
@@ -28,21 +32,20 @@ const CASES_PER_PERSON: usize = 1_000;
 const FILES_MAX: usize = 2_000;
 
 pub(super) async fn list(
-    state: State,
-    context: CallContext,
+    call: NodeCall,
+    permits: Permits,
     mut message: v1::ListAuditRecordsRequest,
-) -> Result<v1::ListAuditRecordsResponse, Failure> {
-    let backend = &state.0;
+) -> Result<v1::ListAuditRecordsResponse> {
     let (token, size) = (std::mem::take(&mut message.page_token), std::mem::take(&mut message.page_size));
     let canonical = message.encode_to_vec();
-    let page = backend.page(&context, size, PAGE, &canonical, &token)?;
+    let page = call.page(size, PAGE, &canonical, &token)?;
     let mut filter = Filter {
         actions: actions(&message.actions)?,
         time_ms: Some(period_ms(message.period.as_ref())?),
         before: page.after.as_deref().map(position_from).transpose()?,
         ..Filter::default()
     };
-    let (meta, audit) = (backend.read_meta(), context.audit.clone());
+    let (meta, audit) = (call.read_meta(), call.context.audit.clone());
     let work = move |inquiry: &mut Inquiry| {
         filter.principal = inquiry.principal(&message.principal)?;
         let (case, person) = (short("case", &message.case)?, short("person", &message.person)?);
@@ -62,12 +65,12 @@ pub(super) async fn list(
         }
         inquiry.page(&filter, page.size)
     };
-    let ((records, next), warnings) = Inquiry::run(&state, &context, None, work).await?;
-    let next = next.map(|next| backend.next_page(&context, &canonical, &position_bytes(next)));
+    let ((records, next), warnings) = Inquiry::run(&call, &permits, None, work).await?;
+    let next = next.map(|next| call.next_page(&canonical, &position_bytes(next)));
     Ok(v1::ListAuditRecordsResponse { meta, records, next_page_token: next.unwrap_or_default(), warnings })
 }
 
-fn actions(names: &[String]) -> Result<Vec<Action>, Failure> {
+fn actions(names: &[String]) -> Result<Vec<Action>> {
     let parse = |name: &String| {
         Action::parse(&name.trim().to_lowercase().replace('-', "_")).ok_or_else(|| {
             let known = Action::ALL.map(Action::name).join(", ");
@@ -85,21 +88,21 @@ fn position_bytes(position: Position) -> Vec<u8> {
     [position.time_ms, position.node, position.sequence].map(u64::to_be_bytes).concat()
 }
 
-fn position_from(bytes: &[u8]) -> Result<Position, Failure> {
+fn position_from(bytes: &[u8]) -> Result<Position> {
     let mut numbers = bytes.chunks(8).map(|chunk| chunk.try_into().ok().map(u64::from_be_bytes));
     let mut next = || numbers.next().flatten().ok_or_else(Failure::page_token_stale);
     Ok(Position { time_ms: next()?, node: next()?, sequence: next()? })
 }
 
 impl Inquiry {
-    fn ids(&self, filter: &CaseFilter, limit: usize) -> Result<Vec<String>, Failure> {
+    fn ids(&self, filter: &CaseFilter, limit: usize) -> Result<Vec<String>> {
         let found = self.backend.query.list_cases(filter, None, limit);
         let found = found.map_err(|error| self.backend.storage_failure(error))?;
         Ok(found.cases.iter().map(|case| case.value.id().to_owned()).collect())
     }
 
     /// Returns the id of the case that `text` names by id or number.
-    fn case_id(&self, text: &str) -> Result<String, Failure> {
+    fn case_id(&self, text: &str) -> Result<String> {
         if let Ok(target) = case_ref(text) {
             return Ok(target.id);
         }
@@ -118,7 +121,7 @@ impl Inquiry {
     }
 
     /// Returns the cases, in all offices, of the person whose number, telephone or name is `text`.
-    fn cases_of_person(&mut self, text: &str) -> Result<BTreeSet<String>, Failure> {
+    fn cases_of_person(&mut self, text: &str) -> Result<BTreeSet<String>> {
         let world = self.backend.query.world();
         let offices = || world.directory.offices().map(|office| office.code.clone());
         // The wider filters read every name of every office, so they are used only if the others find nobody.
@@ -176,7 +179,7 @@ impl Inquiry {
     }
 
     /// Returns the keys under which reads of the scans and printed forms of `cases` are recorded.
-    fn files_of(&mut self, cases: &[String]) -> Result<BTreeSet<String>, Failure> {
+    fn files_of(&mut self, cases: &[String]) -> Result<BTreeSet<String>> {
         let mut files = BTreeSet::new();
         for id in cases {
             if files.len() >= FILES_MAX {
@@ -192,11 +195,7 @@ impl Inquiry {
     }
 
     /// Returns a page of records, and the position after which the next page starts.
-    fn page(
-        &mut self,
-        filter: &Filter,
-        size: usize,
-    ) -> Result<(Vec<v1::AuditRecord>, Option<Position>), Failure> {
+    fn page(&mut self, filter: &Filter, size: usize) -> Result<(Vec<v1::AuditRecord>, Option<Position>)> {
         let (mut found, mut cases, mut more) = (Vec::<Record>::new(), 0, false);
         if filter.keys.as_ref().is_none_or(|keys| !keys.is_empty()) {
             self.scan_with_denials(filter, size + 1, |record| {

@@ -1,7 +1,7 @@
 //! Reports the rights of every person, device and granted certificate.
 
-use super::{Inquiry, PAGE, State};
-use crate::{failure::Failure, features::access, middleware::CallContext, wire::timestamp};
+use super::{Inquiry, PAGE, Permits};
+use crate::{call::NodeRead, failure::Result, features::access, wire::timestamp};
 use okno_domain::account::Account;
 use okno_proto::v1;
 use okno_storage::error::StorageError;
@@ -40,24 +40,24 @@ impl Holders {
 }
 
 pub(super) async fn list(
-    state: State,
-    context: CallContext,
+    call: NodeRead,
+    permits: Permits,
     message: v1::ListRightsRequest,
-) -> Result<v1::ListRightsResponse, Failure> {
-    let backend = &state.0;
+) -> Result<v1::ListRightsResponse> {
+    // `Inquiry::run` passes the barrier.
+    let call = call.before_barrier();
     let filter = message.unused_days.to_be_bytes();
-    let page = backend.page(&context, message.page_size, PAGE, &filter, &message.page_token)?;
-    let meta = backend.read_meta();
+    let page = call.page(message.page_size, PAGE, &filter, &message.page_token)?;
+    let meta = call.read_meta();
     let work =
         |inquiry: &mut Inquiry| inquiry.holders().map_err(|error| inquiry.backend.storage_failure(error));
-    let (holders, _) = Inquiry::run(&state, &context, message.read.as_ref(), work).await?;
-    let before = backend.wall_ms() - i64::from(message.unused_days) * DAY_MS;
+    let (holders, _) = Inquiry::run(call, &permits, message.read.as_ref(), work).await?;
+    let before = call.wall_ms() - i64::from(message.unused_days) * DAY_MS;
     let wanted = holders.0.into_values().filter_map(|(rights, idle_since)| {
         (message.unused_days == 0 || idle_since.is_some_and(|since| since <= before)).then_some(rights)
     });
-    let (holders, next_page_token) =
-        backend.page_by_text(&context, &page, &filter, wanted, |one| &one.principal);
-    let mode = access::convert::mode(backend.query.world().directory.is_strict());
+    let (holders, next_page_token) = call.page_by_text(&page, &filter, wanted, |one| &one.principal);
+    let mode = access::convert::mode(call.query.world().directory.is_strict());
     Ok(v1::ListRightsResponse { meta, holders, next_page_token, mode: mode.into() })
 }
 

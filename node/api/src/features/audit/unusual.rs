@@ -1,7 +1,11 @@
 //! Finds behaviour that deserves a question. A finding is a count for one caller and one day, and proves nothing by itself.
 
-use super::{Inquiry, State, audit_case, describe, period_ms};
-use crate::{access::recorder::SUPPRESSED, failure::Failure, middleware::CallContext};
+use super::{Inquiry, Permits, audit_case, describe, period_ms};
+use crate::{
+    access::recorder::SUPPRESSED,
+    call::NodeCall,
+    failure::{Failure, Result},
+};
 use jiff::{Timestamp, civil::Date, tz::Offset};
 use okno_domain::{
     case::{self, Case},
@@ -106,7 +110,7 @@ fn local_day(directory: &Directory, principal: &str, ms: i64) -> Date {
 }
 
 /// Completes the open ends of a period, and checks its length.
-fn bounded_period(given: Range<u64>, now_ms: u64) -> Result<Range<u64>, Failure> {
+fn bounded_period(given: Range<u64>, now_ms: u64) -> Result<Range<u64>> {
     let end = given.end.min(now_ms);
     let start = if given.start == 0 { end.saturating_sub(DAYS_DEFAULT * DAY_MS) } else { given.start };
     if end.saturating_sub(start) > DAYS_MAX * DAY_MS {
@@ -116,11 +120,11 @@ fn bounded_period(given: Range<u64>, now_ms: u64) -> Result<Range<u64>, Failure>
 }
 
 pub(super) async fn list(
-    state: State,
-    context: CallContext,
+    call: NodeCall,
+    permits: Permits,
     message: v1::ListUnusualActivityRequest,
-) -> Result<v1::ListUnusualActivityResponse, Failure> {
-    let (meta, now_ms) = (state.0.read_meta(), u64::try_from(Timestamp::now().as_millisecond()).unwrap_or(0));
+) -> Result<v1::ListUnusualActivityResponse> {
+    let (meta, now_ms) = (call.read_meta(), u64::try_from(Timestamp::now().as_millisecond()).unwrap_or(0));
     let time_ms = Some(bounded_period(period_ms(message.period.as_ref())?, now_ms)?);
     let allowed = match message.cases_without_ticket {
         0 => WITHOUT_TICKET_DEFAULT,
@@ -173,7 +177,7 @@ pub(super) async fn list(
         inquiry.partial |= findings.len() > FINDINGS_MAX;
         Ok(findings.into_iter().take(FINDINGS_MAX).map(|(_, finding)| finding).collect::<Vec<_>>())
     };
-    let (findings, warnings) = Inquiry::run(&state, &context, None, work).await?;
+    let (findings, warnings) = Inquiry::run(&call, &permits, None, work).await?;
     Ok(v1::ListUnusualActivityResponse { meta, findings, warnings })
 }
 
@@ -184,7 +188,7 @@ impl Inquiry {
         (date, principal): (Date, &str),
         day: &Day,
         allowed: usize,
-    ) -> Result<Vec<(Pattern, v1::UnusualActivity)>, Failure> {
+    ) -> Result<Vec<(Pattern, v1::UnusualActivity)>> {
         let finding = |pattern: Pattern, count: usize, mut cases: Vec<v1::AuditCase>| {
             let (name, russian, english) = pattern.texts();
             cases.truncate(CASES_PER_FINDING);
@@ -228,7 +232,7 @@ impl Inquiry {
         &self,
         ids: &BTreeSet<Uuid>,
         wanted: impl Fn(&Case) -> bool,
-    ) -> Result<Vec<v1::AuditCase>, Failure> {
+    ) -> Result<Vec<v1::AuditCase>> {
         let mut found = Vec::new();
         for id in ids.iter().map(Uuid::to_string) {
             found.extend(self.case(&id)?.filter(&wanted).map(|case| audit_case(&id, Some(&case))));

@@ -1,16 +1,15 @@
 //! Handlers of `okno.v1.AuthorityService`, with which an authority's own staff work on the sets sent to them.
 
 use crate::{
-    backend::{Backend, WriteRequest},
-    failure::{Failure, Language},
+    backend::Backend,
+    call::{Call, NodeRead, NodeWrite},
+    failure::{Failure, Language, Result},
     features::{
         cases::convert::summary,
         handover::convert::set_document,
         signatures::signer::{Expected, SignedContent},
     },
     lookup::case_ref,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     paging::{cursor_bytes, cursor_from},
     rpc::Routes,
     wire::{date_text, timestamp},
@@ -26,7 +25,6 @@ use okno_domain::{
 use okno_infra::identity::Kind;
 use okno_proto::v1;
 use okno_runtime::CaseFilter;
-use std::sync::Arc;
 
 const PAGE: (u32, u32) = (50, 200);
 
@@ -37,10 +35,13 @@ pub fn routes(routes: &mut Routes) {
 
 /// Returns the caller's directory entry. Only an authority's staff pass, and not through an office server, which
 /// must not see the cases of other offices.
-fn staff_member(backend: &Backend, context: &CallContext) -> Result<Person, Failure> {
-    let person = backend.query.world().directory.person(&context.caller().id).cloned();
-    let person = person.filter(|person| person.role == Role::Authority && context.through_office().is_none());
-    person.inspect(|_| context.audit.access_granted()).ok_or_else(|| Failure::Refused(refuse(ACCESS_DENIED)))
+fn staff_member(call: &Call) -> Result<Person> {
+    let person = call.query.world().directory.person(&call.caller().id).cloned();
+    let person =
+        person.filter(|person| person.role == Role::Authority && call.context.through_office().is_none());
+    person
+        .inspect(|_| call.context.audit.access_granted())
+        .ok_or_else(|| Failure::Refused(refuse(ACCESS_DENIED)))
 }
 
 fn is_visible(case: &Case, person: &Person, catalogue: &Catalogue) -> bool {
@@ -48,21 +49,17 @@ fn is_visible(case: &Case, person: &Person, catalogue: &Catalogue) -> bool {
 }
 
 /// Returns true if the caller is an authority's employee.
-pub(crate) fn is_staff(backend: &Backend, context: &CallContext) -> bool {
-    let (caller, world) = (context.caller(), backend.query.world());
+pub(crate) fn is_staff(call: &Call) -> bool {
+    let (caller, world) = (call.caller(), call.query.world());
     caller.kind == Kind::Operator
         && world.directory.person(&caller.id).is_some_and(|person| person.role == Role::Authority)
 }
 
 /// Returns the files of a case's set, or none unless the set is with the caller's authority.
-pub(crate) fn set_files(
-    backend: &Backend,
-    context: &CallContext,
-    case: &str,
-) -> Result<Vec<FileId>, Failure> {
+pub(crate) fn set_files(call: &Call, case: &str) -> Result<Vec<FileId>> {
     let id = case_ref(case)?.id;
-    let (person, catalogue) = (staff_member(backend, context)?, backend.query.world().catalogue.clone());
-    let found = backend.blocking_read(|| backend.query.case(&id))?.map(|read| read.value);
+    let (person, catalogue) = (staff_member(call)?, call.query.world().catalogue.clone());
+    let found = call.blocking_read(|| call.query.case(&id))?.map(|read| read.value);
     let visible = found.filter(|case| is_visible(case, &person, &catalogue));
     Ok(visible.and_then(|case| Some(case.sent_set(case.service(&catalogue)?).files())).unwrap_or_default())
 }
@@ -100,68 +97,62 @@ fn convert(backend: &Backend, case: &Case, language: Language) -> v1::AuthorityS
 }
 
 async fn list(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::ListAuthoritySetsRequest,
-) -> Result<v1::ListAuthoritySetsResponse, Failure> {
-    let is_indexed = backend.query.world().directory.cases_level() >= okno_domain::level::LEDGERS;
+) -> Result<v1::ListAuthoritySetsResponse> {
+    let cases_level = call.before_barrier().query.world().directory.cases_level();
+    let is_indexed = cases_level >= okno_domain::level::LEDGERS;
     let order: &[u8] = if is_indexed { b"due" } else { b"" };
-    let page = backend.page(&context, message.page_size, PAGE, order, &message.page_token)?;
+    let page = call.page(message.page_size, PAGE, order, &message.page_token)?;
     let after = page.after.as_deref().map(cursor_from).transpose()?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let person = staff_member(&backend, &context)?;
-    backend.record_read(&context, &format!("list authority={}", person.position.authority))?;
-    let (meta, catalogue) = (backend.read_meta(), backend.query.world().catalogue.clone());
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let person = staff_member(&call)?;
+    call.record_read(&format!("list authority={}", person.position.authority))?;
+    let (meta, catalogue) = (call.read_meta(), call.query.world().catalogue.clone());
     let (mut cases, next) = match message.number.trim() {
-        "" if is_indexed => backend.blocking_read(|| {
-            backend.query.snapshot()?.indexed_sets(&person, &catalogue, after.as_ref(), page.size)
+        "" if is_indexed => call.blocking_read(|| {
+            call.query.snapshot()?.indexed_sets(&person, &catalogue, after.as_ref(), page.size)
         })?,
-        "" => backend.blocking_read(|| {
-            backend.query.snapshot()?.authority_sets(&person, &catalogue, after.as_ref(), page.size)
+        "" => call.blocking_read(|| {
+            call.query.snapshot()?.authority_sets(&person, &catalogue, after.as_ref(), page.size)
         })?,
-        number => (backend.cases_by_any_number(number)?, None),
+        number => (call.cases_by_any_number(number)?, None),
     };
     cases.retain(|case| is_visible(case, &person, &catalogue));
     let authority = catalogue.authority(&person.position.authority);
     let (mut recalled, filter) =
         (Vec::new(), CaseFilter::Applicant(List::Recalled.key(&person.position.authority)));
     if after.is_none() && message.number.trim().is_empty() {
-        recalled = backend.blocking_read(|| backend.query.list_cases(&filter, None, PAGE.1 as usize))?.cases;
+        recalled = call.blocking_read(|| call.query.list_cases(&filter, None, PAGE.1 as usize))?.cases;
     }
     recalled.retain(|read| {
         !read.value.is_blocked()
             && read.value.service(&catalogue).is_some_and(|service| person.receives(service))
     });
     Ok(v1::ListAuthoritySetsResponse {
-        recalled: recalled.iter().map(|read| convert(&backend, &read.value, context.language)).collect(),
+        recalled: recalled.iter().map(|read| convert(&call, &read.value, call.context.language)).collect(),
         meta,
-        sets: cases.iter().map(|case| convert(&backend, case, context.language)).collect(),
-        next_page_token: next
-            .map(|next| backend.next_page(&context, order, &cursor_bytes(&next)))
-            .unwrap_or_default(),
+        sets: cases.iter().map(|case| convert(&call, case, call.context.language)).collect(),
+        next_page_token: next.map(|next| call.next_page(order, &cursor_bytes(&next))).unwrap_or_default(),
         authority_name: authority
-            .map_or("", |one| one.name.of(context.language == Language::English))
+            .map_or("", |one| one.name.of(call.context.language == Language::English))
             .to_owned(),
         department: person.position.department,
     })
 }
 
-async fn get(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::GetAuthoritySetRequest,
-) -> Result<v1::GetAuthoritySetResponse, Failure> {
+async fn get(call: NodeRead, message: v1::GetAuthoritySetRequest) -> Result<v1::GetAuthoritySetResponse> {
     let id = case_ref(&message.case_id)?.id;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let person = staff_member(&backend, &context)?;
-    let (meta, catalogue) = (backend.read_meta(), backend.query.world().catalogue.clone());
-    let found = backend.blocking_read(|| backend.query.case(&id))?.map(|read| read.value);
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let person = staff_member(&call)?;
+    let (meta, catalogue) = (call.read_meta(), call.query.world().catalogue.clone());
+    let found = call.blocking_read(|| call.query.case(&id))?.map(|read| read.value);
     let visible = found.as_ref().filter(|case| is_visible(case, &person, &catalogue));
     let Some((case, service)) = visible.and_then(|case| Some((case, case.service(&catalogue)?))) else {
-        backend.record_denial(&context, "CASE_UNKNOWN");
+        call.record_denial("CASE_UNKNOWN");
         return Err(Failure::Refused(refuse(SET_UNKNOWN)));
     };
-    backend.record_read(&context, &id)?;
+    call.record_read(&id)?;
     let (documents, steps) = (case.sent_set(service).documents, case.next_steps());
     let actions = [
         (v1::AuthorityAction::Receive, case.set_receipt().is_none()),
@@ -169,23 +160,23 @@ async fn get(
         (v1::AuthorityAction::Refusal, steps.contains(&StepKind::ReceiveRefusal)),
         (
             v1::AuthorityAction::Resume,
-            steps.contains(&StepKind::Resume) && backend.platform.level() >= okno_domain::level::PARTIES,
+            steps.contains(&StepKind::Resume) && call.platform.level() >= okno_domain::level::PARTIES,
         ),
         (v1::AuthorityAction::Return, steps.contains(&StepKind::ReturnForCorrection)),
         (
             v1::AuthorityAction::Suspend,
             steps.contains(&StepKind::Suspend)
                 && !service.suspensions.is_empty()
-                && backend.platform.level() >= okno_domain::level::LEDGERS,
+                && call.platform.level() >= okno_domain::level::LEDGERS,
         ),
     ];
     let (mut answers_json, mut form_json) = (String::new(), String::new());
-    if let Some((edition, answers)) = backend.case_answers(case)?
+    if let Some((edition, answers)) = call.case_answers(case)?
         && let Some(asked) = catalogue.edition(&case.head().service, edition.number)
         && asked.details.form.is_some()
     {
         answers_json = serde_json::Value::Object(answers).to_string();
-        form_json = backend.service_form(asked)?.to_json();
+        form_json = call.service_form(asked)?.to_json();
     }
     let grounds = service.suspensions.iter().map(|one| v1::Ground {
         code: one.code.clone(),
@@ -196,8 +187,11 @@ async fn get(
         meta,
         answers_json,
         form_json,
-        set: Some(convert(&backend, case, context.language)),
-        documents: documents.iter().map(|one| set_document(case, one, service, context.language)).collect(),
+        set: Some(convert(&call, case, call.context.language)),
+        documents: documents
+            .iter()
+            .map(|one| set_document(case, one, service, call.context.language))
+            .collect(),
         incomplete_reason: case.incomplete_reason(&catalogue).to_owned(),
         actions: actions
             .into_iter()
@@ -208,23 +202,21 @@ async fn get(
 }
 
 async fn handle(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::HandleAuthoritySetRequest,
-) -> Result<v1::HandleAuthoritySetResponse, Failure> {
+) -> Result<v1::HandleAuthoritySetResponse> {
     let target = case_ref(&message.case_id)?;
     let (reason, reference) = (message.reason.trim().to_owned(), message.reference.trim().to_owned());
     let action = match message.action() {
         action @ (v1::AuthorityAction::Result | v1::AuthorityAction::Refusal)
             if let Some(file) = &message.file =>
         {
-            let file = backend.resolve_file(&context, &file.id, &file.name).await?;
+            let file = call.resolve_file(&file.id, &file.name).await?;
             let mut signature = None;
             if let Some(named) = &message.signature {
-                let found = backend.resolve_file(&context, &named.id, &named.name).await?;
+                let found = call.resolve_file(&named.id, &named.name).await?;
                 let expected = Expected { content: SignedContent::File(file.id), officer: None, at_ms: None };
-                let check = backend.shared().check_submitted(&context, &found, expected).await?;
+                let check = call.check_submitted(&found, expected).await?;
                 signature = Some((found, check));
             }
             let reason = (action == v1::AuthorityAction::Refusal).then_some(reason);
@@ -250,6 +242,6 @@ async fn handle(
         }
     };
     let command = Command::Authority(Box::new(action));
-    let (_, meta) = backend.command_to::<Case>(&context, request, target, command).await?;
+    let (_, meta) = call.command_to::<Case>(target, command).await?;
     Ok(v1::HandleAuthoritySetResponse { meta })
 }

@@ -4,9 +4,9 @@ use super::{layout::Layout, overlay::overlay};
 use crate::{
     backend::Backend,
     blobs::scan_failure,
-    failure::Failure,
+    call::Call,
+    failure::Result,
     features::forms::{convert::template_invalid, prints::page_address, renderer::Rendered},
-    middleware::CallContext,
 };
 use bytes::Bytes;
 use okno_application::Answers;
@@ -29,17 +29,14 @@ pub(crate) struct LoadedBlank {
 impl Backend {
     /// Returns the version of the blank on which a case prints, if its service had one. A draft prints on the
     /// latest.
-    pub(crate) fn blank_version(&self, case: &Case) -> Result<Option<Version>, Failure> {
+    pub(crate) fn blank_version(&self, case: &Case) -> Result<Option<Version>> {
         let at_ms = case.head().due.as_ref().map_or(i64::MAX, |due| due.accepted_ms);
         let blank = self.blank_entity(&case.head().service)?;
         Ok(blank.and_then(|blank| blank.version_at(at_ms).filter(|version| version.file.is_some()).cloned()))
     }
 
     /// Loads a version. Returns `None` if this is an office server that lacks its places or its file.
-    pub(crate) async fn load_blank(
-        self: &Arc<Self>,
-        version: &Version,
-    ) -> Result<Option<LoadedBlank>, Failure> {
+    pub(crate) async fn load_blank(self: &Arc<Self>, version: &Version) -> Result<Option<LoadedBlank>> {
         let (Some(layout), Some(file)) = (self.blank_layout(version)?, &version.file) else {
             return Ok(None);
         };
@@ -50,26 +47,26 @@ impl Backend {
         Ok(pdf.map(|pdf| LoadedBlank { number: version.number, layout, pdf }))
     }
 
-    pub(super) async fn fill_blank(&self, pdf: Bytes, overlay: Overlay) -> Result<Filled, Failure> {
+    pub(super) async fn fill_blank(&self, pdf: Bytes, overlay: Overlay) -> Result<Filled> {
         let worker = self.files.worker.clone();
         self.files.blocking(move || worker.fill_blank(&pdf[..], overlay)).await?.map_err(scan_failure)
     }
+}
 
+impl Call {
     /// Fills a blank and stores the PDF for `office`. Returns the sheet that shows its pages, and its id.
     pub(crate) async fn print_blank(
-        self: &Arc<Self>,
-        context: &CallContext,
+        &self,
         office: &str,
         blank: LoadedBlank,
         (case, answers): (&data::Case, &Answers),
-    ) -> Result<(Rendered, FileId), Failure> {
+    ) -> Result<(Rendered, FileId)> {
         let Filled { pages, pdf } =
             self.fill_blank(blank.pdf, overlay(&blank.layout.places, case, answers)).await?;
         let write =
             move |to: &mut dyn std::io::Write| to.write_all(&pdf).map_err(|error| scan_failure(error.into()));
-        let file = self
-            .store_file_from(context, office, "Заявление.pdf", Media::Pdf, pages.len() as u32, write)
-            .await?;
+        let file =
+            self.store_file_from(office, "Заявление.pdf", Media::Pdf, pages.len() as u32, write).await?;
         let pages: Vec<_> = (1..)
             .zip(pages)
             .map(|(number, size)| pages::Page {

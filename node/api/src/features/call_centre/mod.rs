@@ -3,16 +3,14 @@
 
 use crate::{
     backend::Backend,
-    failure::Failure,
+    call::NodeRead,
+    failure::{Failure, Result},
     features::{region, telephone::disclose_case},
-    middleware::CallContext,
-    node_backend::NodeBackend,
     rpc::Routes,
 };
 use okno_domain::{case::Case, directory::Role, people::applicant_key, typed};
 use okno_proto::v1;
 use okno_runtime::CaseFilter;
-use std::sync::Arc;
 
 /// The maximum length of a query, in characters.
 const QUERY_MAX: usize = 100;
@@ -24,7 +22,7 @@ pub fn routes(routes: &mut Routes) {
 
 impl Backend {
     /// Returns the cases that have this number now or had it in the system from which they were imported.
-    pub(crate) fn cases_by_any_number(&self, text: &str) -> Result<Vec<Case>, Failure> {
+    pub(crate) fn cases_by_any_number(&self, text: &str) -> Result<Vec<Case>> {
         let mut cases = self.blocking_read(|| self.query.snapshot()?.cases_by_old_number(text))?;
         if let Ok(number) = text.parse() {
             cases.extend(self.case_by_number(number)?);
@@ -44,13 +42,12 @@ fn applicant_filters(text: &str) -> Vec<CaseFilter> {
 }
 
 async fn find_case_status(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::FindCaseStatusRequest,
-) -> Result<v1::FindCaseStatusResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    backend.expect_role(&context, &[Role::CallOperator])?;
-    context.audit.access_granted();
+) -> Result<v1::FindCaseStatusResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    call.expect_role(&[Role::CallOperator])?;
+    call.context.audit.access_granted();
     let text = message.query.trim();
     if text.chars().count() > QUERY_MAX || !text.contains(char::is_numeric) {
         return Err(Failure::field(
@@ -59,22 +56,22 @@ async fn find_case_status(
             "expected a case number, a telephone number, СНИЛС, ИНН or a document number",
         ));
     }
-    context.audit.note_search(backend.search_hashes(text));
-    backend.record_read(&context, "search in all offices")?;
-    let (meta, mut found, mut more) = (backend.read_meta(), backend.cases_by_any_number(text)?, false);
+    call.context.audit.note_search(call.search_hashes(text));
+    call.record_read("search in all offices")?;
+    let (meta, mut found, mut more) = (call.read_meta(), call.cases_by_any_number(text)?, false);
     for filter in applicant_filters(text) {
-        let (cases, truncated) = region::search(&backend, &filter, None)?;
+        let (cases, truncated) = region::search(&call, &filter, None)?;
         found.extend(cases);
         more |= truncated;
     }
-    found.retain(|case| case.head().public_number().is_some() && context.reaches(&case.head().office));
-    let ((found, more), world) = (region::newest(found, more), backend.query.world());
+    found.retain(|case| case.head().public_number().is_some() && call.context.reaches(&case.head().office));
+    let ((found, more), world) = (region::newest(found, more), call.query.world());
     let mut cases = Vec::new();
     for case in &found {
         let office = world.directory.serving(case.applicant_office());
         cases.push(v1::CaseStatus {
             case_id: case.id().to_owned(),
-            status: Some(disclose_case(&backend, &context, case)?),
+            status: Some(disclose_case(&call, case)?),
             applicant: case.caller_name(text),
             obligations: super::cases::obligations::with_papers(case, &world.catalogue),
             office_phone: office.map(|office| office.details.phone.clone()).unwrap_or_default(),

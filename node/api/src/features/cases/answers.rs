@@ -3,14 +3,14 @@
 //!
 //! A decision cannot read a form, so the node that receives answers validates them. Its verdict depends on the
 //! edition in force, which may change between two attempts of one request. The node therefore never refuses by
-//! itself: see [`Backend::command_with_answers`].
+//! itself: see [`WriteCall::command_with_answers`].
 
 use crate::{
     access::grants::outside_rights,
-    backend::{Backend, WriteRequest},
-    failure::Failure,
+    backend::Backend,
+    call::{Call, ReadCall, WriteCall},
+    failure::{Failure, Result},
     lookup::case_ref,
-    middleware::CallContext,
 };
 use okno_application::{
     Answers, Form, MAX_ANSWERS_BYTES, Problem, countries, parse_answers, refill, rules, validate,
@@ -27,7 +27,7 @@ use okno_domain::{
 };
 use okno_proto::v1;
 use okno_runtime::world::World;
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
 
 /// The field that a problem of the whole answers is reported under.
 const FIELD: &str = "answers_json";
@@ -107,7 +107,7 @@ fn party_value(party: &Applicant, source: &str) -> Option<String> {
 
 impl Backend {
     /// Returns a case's answers as they must be once its first party is `after`, or `None` if they need no change.
-    pub(super) fn refilled(&self, case: &Case, after: &Applicant) -> Result<Option<Box<Refilled>>, Failure> {
+    pub(super) fn refilled(&self, case: &Case, after: &Applicant) -> Result<Option<Box<Refilled>>> {
         let (Some(before), Some(stored)) = (case.applicants().next(), case.answers()) else {
             return Ok(None);
         };
@@ -132,30 +132,9 @@ impl Backend {
         Ok(judged.map(|answers| Box::new(Refilled { replaces: stored.body.sha256, answers })))
     }
 
-    /// Judges the answers with which a case is opened. A request that names neither answers nor an edition needs
-    /// no verdict, and so does not wait for the catalogue.
-    pub(super) async fn judge_opening(
-        &self,
-        context: &CallContext,
-        (office, service): (&str, &str),
-        json: &str,
-        edition: u32,
-    ) -> Result<Verdict, Failure> {
-        let is_blank = json.trim().is_empty();
-        if is_blank && edition == 0 {
-            return Ok(Ok(None));
-        }
-        self.read_barrier(context, None).await?;
-        let world = self.query.world();
-        match in_force(&world, office, service, self.platform.now_ms()) {
-            Some(service) if is_blank => Ok(expect_edition(service, edition).map(|()| None)),
-            service => self.judge(service, json, edition),
-        }
-    }
-
     /// Validates and normalizes answers to the form of `service`. Without a service, the case itself will name the
     /// cause, unless the service has come into force in the meantime.
-    fn judge(&self, service: Option<&Service>, json: &str, edition: u32) -> Result<Verdict, Failure> {
+    fn judge(&self, service: Option<&Service>, json: &str, edition: u32) -> Result<Verdict> {
         let Some(service) = service else { return Ok(Err(refuse(EDITION_CHANGED))) };
         let parsed = parse_answers(json).map_err(|problem| invalid(&[problem]));
         let answers = match expect_edition(service, edition).and(parsed) {
@@ -180,38 +159,8 @@ impl Backend {
         Ok(Ok(Some(FormAnswers { form: form.sha256, json: Content(json.into_bytes()), notes })))
     }
 
-    /// Sends the command that `command` builds from the judged answers.
-    ///
-    /// If the verdict is a refusal, the command is sent with answers that fit no form. The leader then returns the
-    /// reply to an earlier attempt if there was one, and otherwise refuses. It also checks the caller's rights first,
-    /// so the verdict tells a stranger nothing about the case.
-    pub(super) async fn command_with_answers(
-        &self,
-        context: &CallContext,
-        (request, target): (WriteRequest, EntityRef),
-        verdict: Result<FormAnswers, Refusal>,
-        command: impl FnOnce(FormAnswers) -> Command,
-    ) -> Result<(Reply, Option<v1::WriteMeta>), Failure> {
-        self.require_level(context, level::SERVICES).await?;
-        let (answers, refusal) = match verdict {
-            Ok(answers) => (answers, None),
-            Err(refusal) => (
-                FormAnswers { form: [0; 32], json: Content(Vec::new()), notes: AnswerNotes::default() },
-                Some(refusal),
-            ),
-        };
-        match (self.command_to::<Case>(context, request, target, command(answers)).await, refusal) {
-            (Err(failure), Some(refusal))
-                if [EDITION_CHANGED.code, ANSWERS_INVALID.code].contains(&failure.reason()) =>
-            {
-                Err(Failure::Refused(refusal))
-            }
-            (outcome, _) => outcome,
-        }
-    }
-
     /// Returns a case's answers with the edition of their form, or `None` if it has none.
-    pub(crate) fn case_answers(&self, case: &Case) -> Result<Option<(Edition, Answers)>, Failure> {
+    pub(crate) fn case_answers(&self, case: &Case) -> Result<Option<(Edition, Answers)>> {
         let Some(stored) = case.answers() else { return Ok(None) };
         let read = self.query.snapshot().and_then(|snapshot| {
             if let Some(bytes) = snapshot.body(&stored.body)? {
@@ -230,7 +179,7 @@ impl Backend {
     }
 
     /// Returns a case's answers by path, for prefilling requests.
-    pub(crate) fn flat_answers(&self, case: &Case) -> Result<BTreeMap<String, String>, Failure> {
+    pub(crate) fn flat_answers(&self, case: &Case) -> Result<BTreeMap<String, String>> {
         Ok(self
             .case_answers(case)?
             .map(|(_, answers)| okno_application::to_flat(&answers))
@@ -238,56 +187,100 @@ impl Backend {
     }
 }
 
-pub(super) async fn put(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::PutAnswersRequest,
-) -> Result<v1::PutAnswersResponse, Failure> {
+impl Call {
+    /// Judges the answers with which a case is opened. A request that names neither answers nor an edition needs
+    /// no verdict, and so does not wait for the catalogue.
+    pub(super) async fn judge_opening(
+        &self,
+        (office, service): (&str, &str),
+        json: &str,
+        edition: u32,
+    ) -> Result<Verdict> {
+        let is_blank = json.trim().is_empty();
+        if is_blank && edition == 0 {
+            return Ok(Ok(None));
+        }
+        self.read_barrier(None).await?;
+        let world = self.query.world();
+        match in_force(&world, office, service, self.platform.now_ms()) {
+            Some(service) if is_blank => Ok(expect_edition(service, edition).map(|()| None)),
+            service => self.judge(service, json, edition),
+        }
+    }
+}
+
+impl WriteCall {
+    /// Sends the command that `command` builds from the judged answers.
+    ///
+    /// If the verdict is a refusal, the command is sent with answers that fit no form. The leader then returns the
+    /// reply to an earlier attempt if there was one, and otherwise refuses. It also checks the caller's rights first,
+    /// so the verdict tells a stranger nothing about the case.
+    pub(super) async fn command_with_answers(
+        &self,
+        target: EntityRef,
+        verdict: Result<FormAnswers, Refusal>,
+        command: impl FnOnce(FormAnswers) -> Command,
+    ) -> Result<(Reply, Option<v1::WriteMeta>)> {
+        self.require_level(level::SERVICES).await?;
+        let (answers, refusal) = match verdict {
+            Ok(answers) => (answers, None),
+            Err(refusal) => (
+                FormAnswers { form: [0; 32], json: Content(Vec::new()), notes: AnswerNotes::default() },
+                Some(refusal),
+            ),
+        };
+        match (self.command_to::<Case>(target, command(answers)).await, refusal) {
+            (Err(failure), Some(refusal))
+                if [EDITION_CHANGED.code, ANSWERS_INVALID.code].contains(&failure.reason()) =>
+            {
+                Err(Failure::Refused(refusal))
+            }
+            (outcome, _) => outcome,
+        }
+    }
+}
+
+pub(super) async fn put(call: WriteCall, message: v1::PutAnswersRequest) -> Result<v1::PutAnswersResponse> {
     let target = case_ref(&message.case_id)?;
-    backend.read_barrier(&context, None).await?;
-    let case = backend.query.case(&target.id).map_err(|error| backend.storage_failure(error))?;
-    let world = backend.query.world();
+    call.read_barrier(None).await?;
+    let case = call.query.case(&target.id).map_err(|error| call.storage_failure(error))?;
+    let world = call.query.world();
     // The faults of the answers would reveal the service of a case beyond the caller's reach.
-    if outside_rights(context.caller(), &world.directory).is_some() {
-        backend.check_case(&context, &case.as_ref().ok_or_else(crate::lookup::case_unknown)?.value)?;
+    if outside_rights(call.caller(), &world.directory).is_some() {
+        call.check_case(&case.as_ref().ok_or_else(crate::lookup::case_unknown)?.value)?;
     }
     // A draft follows the edition in force, and an accepted case its own.
     let service = case.as_ref().and_then(|read| {
         let (case, head) = (&read.value, read.value.head());
-        let newest = in_force(&world, &head.office, &head.service, backend.platform.now_ms());
+        let newest = in_force(&world, &head.office, &head.service, call.platform.now_ms());
         newest.filter(|_| case.state() == State::Draft).or_else(|| case.service(&world.catalogue))
     });
-    let verdict = backend.judge(service, &message.answers_json, message.edition)?;
+    let verdict = call.judge(service, &message.answers_json, message.edition)?;
     let verdict = verdict.and_then(|answers| answers.ok_or_else(no_form));
     let reason = okno_domain::typed::line(&message.reason);
     if !reason.is_empty() {
-        backend.require_level(&context, level::RULES).await?;
+        call.require_level(level::RULES).await?;
     }
     let command = |mut answers: FormAnswers| {
         answers.notes.reason = reason;
         Command::PutAnswers(Box::new(answers))
     };
-    let (_, meta) = backend.command_with_answers(&context, (request, target), verdict, command).await?;
+    let (_, meta) = call.command_with_answers(target, verdict, command).await?;
     Ok(v1::PutAnswersResponse { meta })
 }
 
-pub(super) async fn get(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::GetAnswersRequest,
-) -> Result<v1::GetAnswersResponse, Failure> {
+pub(super) async fn get(call: ReadCall, message: v1::GetAnswersRequest) -> Result<v1::GetAnswersResponse> {
     let target = case_ref(&message.case_id)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let read = backend.readable_case(&context, &target.id)?;
-    let (case, answers) = (&read.value, backend.case_answers(&read.value)?);
-    let world = backend.query.world();
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let read = call.readable_case(&target.id)?;
+    let (case, answers) = (&read.value, call.case_answers(&read.value)?);
+    let world = call.query.world();
     let edition = answers.as_ref().map(|(edition, _)| *edition).or(case.edition());
     let service = edition.and_then(|edition| world.catalogue.edition(&case.head().service, edition.number));
     let form =
-        service.filter(|service| service.details.form.is_some()).map(|service| backend.service_form(service));
+        service.filter(|service| service.details.form.is_some()).map(|service| call.service_form(service));
     Ok(v1::GetAnswersResponse {
-        meta: backend.read_meta_at(read.applied_index),
+        meta: call.read_meta_at(read.applied_index),
         form_json: form.transpose()?.map(|form| form.to_json()).unwrap_or_default(),
         answers_json: answers
             .map(|(_, answers)| serde_json::Value::Object(answers).to_string())
@@ -297,23 +290,22 @@ pub(super) async fn get(
 }
 
 pub(super) async fn check(
-    backend: Arc<Backend>,
-    context: CallContext,
+    call: ReadCall,
     message: v1::CheckAnswersRequest,
-) -> Result<v1::CheckAnswersResponse, Failure> {
+) -> Result<v1::CheckAnswersResponse> {
     let code = okno_domain::typed::code(crate::wire::required("service", &message.service)?);
-    let (meta, catalogue) = backend.catalogue_at(&context, message.read.as_ref()).await?;
-    let service = catalogue.service_on(&code, backend.catalogue_day());
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, catalogue) = call.catalogue_with_meta();
+    let service = catalogue.service_on(&code, call.catalogue_day());
     let service = service.ok_or_else(|| crate::features::catalogue::unknown_service(&catalogue, &code))?;
     expect_edition(service, message.edition).map_err(Failure::Refused)?;
-    let form =
-        if service.details.form.is_some() { backend.service_form(service)? } else { Default::default() };
+    let form = if service.details.form.is_some() { call.service_form(service)? } else { Default::default() };
     let (answers, problems) =
         match parse_answers(&message.answers_json).map(|answers| validate(&form, &answers)) {
             Ok(validated) => (validated.answers, validated.problems),
             Err(problem) => (Answers::new(), vec![problem]),
         };
-    let is_english = context.language == crate::failure::Language::English;
+    let is_english = call.context.language == crate::failure::Language::English;
     let problem = |Problem { path, code, ru, en, .. }| v1::AnswerProblem {
         path,
         code: code.to_owned(),

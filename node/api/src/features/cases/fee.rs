@@ -1,11 +1,11 @@
 //! The fee of a case: the handler that records an exemption or a payment, and its description in the history.
 
 use crate::{
-    backend::{Backend, WriteRequest, unexpected_reply},
+    backend::{Backend, unexpected_reply},
+    call::{Call, NodeWrite, WriteCall},
     event_text::{EventText, event_text},
-    failure::{Failure, Language},
+    failure::{Failure, Language, Result},
     lookup::case_ref,
-    middleware::CallContext,
     preview::as_caller,
 };
 use okno_client::money::roubles;
@@ -22,19 +22,14 @@ use okno_domain::{
 };
 use okno_proto::v1;
 use okno_runtime::CaseFilter;
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
 
-pub(super) async fn record(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::RecordFeeRequest,
-) -> Result<v1::RecordFeeResponse, Failure> {
+pub(super) async fn record(call: WriteCall, message: v1::RecordFeeRequest) -> Result<v1::RecordFeeResponse> {
     let target = case_ref(&message.case_id)?;
-    let command = Command::RecordFee(Box::new(record_from(&backend, &message)));
-    match backend.command_to::<Case>(&context, request, target.clone(), command).await? {
+    let command = Command::RecordFee(Box::new(record_from(&call, &message)));
+    match call.command_to::<Case>(target.clone(), command).await? {
         (Reply::FeeRecorded(recorded), meta) => {
-            let case = backend.case_after(&target.id, meta.as_ref()).await;
+            let case = call.case_after(&target.id, meta.as_ref()).await;
             let paid = case
                 .as_ref()
                 .ok()
@@ -43,7 +38,7 @@ pub(super) async fn record(
             Ok(v1::RecordFeeResponse {
                 meta,
                 fee: Some(fee(recorded, paid)),
-                warnings: Vec::from_iter(backend.reuse_warning(&context, &case)),
+                warnings: Vec::from_iter(call.reuse_warning(&case)),
             })
         }
         _ => Err(unexpected_reply()),
@@ -64,7 +59,7 @@ pub(super) fn record_from(backend: &Backend, message: &v1::RecordFeeRequest) -> 
 
 impl Backend {
     /// Returns the cases together with which this one claims more of a payment than was paid.
-    pub(crate) fn rivals(&self, case: &Case) -> Result<Vec<Case>, Failure> {
+    pub(crate) fn rivals(&self, case: &Case) -> Result<Vec<Case>> {
         let mut others = BTreeMap::new();
         for key in case.payments().iter().flat_map(Payment::keys) {
             let page = self.blocking_read(|| {
@@ -75,25 +70,20 @@ impl Backend {
         let others = Vec::from_iter(others.into_values());
         Ok(case.rivals(&others, &self.query.world().catalogue).into_iter().cloned().collect())
     }
+}
 
+impl Call {
     /// Refuses a change after which a case would spend money whose refund another case has applied for.
-    async fn expect_unrefunded(
-        &self,
-        context: &CallContext,
-        id: &str,
-        command: &Command,
-    ) -> Result<(), Failure> {
+    async fn expect_unrefunded(&self, id: &str, command: &Command) -> Result<()> {
         let target = case_ref(id)?;
-        self.read_barrier(context, None).await?;
+        self.read_barrier(None).await?;
         let Some(mut case) = self.blocking_read(|| self.query.case(&target.id))?.map(|read| read.value)
         else {
             return Ok(());
         };
         let known = self.rivals(&case)?;
         // The command itself gives any other refusal.
-        if as_caller(self, context, &target, |domain| super::plans::try_on(&mut case, command, domain))
-            .is_err()
-        {
+        if as_caller(self, &target, |domain| super::plans::try_on(&mut case, command, domain)).is_err() {
             return Ok(());
         }
         let is_refunded =
@@ -109,31 +99,22 @@ text_en: "Another case has applied for this payment's refund, which a head can c
 
     /// Returns a warning for staff if a payment is overspent. An outside system learns nothing about other cases.
     /// The change is committed by now, so a failed read warns too.
-    pub(super) fn reuse_warning(
-        &self,
-        context: &CallContext,
-        case: &Result<Case, Failure>,
-    ) -> Option<String> {
+    pub(super) fn reuse_warning(&self, case: &Result<Case>) -> Option<String> {
         let is_sound =
             || case.as_ref().is_ok_and(|case| self.rivals(case).is_ok_and(|rivals| rivals.is_empty()));
-        (!crate::access::grants::is_outside(context.caller()) && !is_sound())
+        (!crate::access::grants::is_outside(self.caller()) && !is_sound())
             .then(|| PAYMENT_REUSED.code.to_owned())
     }
 }
 
-pub(super) async fn put(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::PutPaymentRequest,
-) -> Result<v1::PutPaymentResponse, Failure> {
+pub(super) async fn put(call: WriteCall, message: v1::PutPaymentRequest) -> Result<v1::PutPaymentResponse> {
     let v1::CasePayment { reference, paid_kopecks: share, total_kopecks: total, checked } =
         message.payment.unwrap_or_default();
     let payment = Payment {
         reference: reference_from(&reference),
         share,
         total,
-        checked: checked && backend.platform.office().is_none(),
+        checked: checked && call.platform.office().is_none(),
     };
     let change = PaymentChange {
         replaces: reference_from(&message.replaces),
@@ -142,28 +123,24 @@ pub(super) async fn put(
         assessed: message.assessed_kopecks,
     };
     let command = ledger::Command::Pay(change).into();
-    if !crate::access::grants::is_outside(context.caller()) {
-        backend.expect_unrefunded(&context, &message.case_id, &command).await?;
+    if !crate::access::grants::is_outside(call.caller()) {
+        call.expect_unrefunded(&message.case_id, &command).await?;
     }
-    let (_, meta) =
-        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await?;
-    let case = backend.case_after(&message.case_id, meta.as_ref()).await;
+    let (_, meta) = call.command_to::<Case>(case_ref(&message.case_id)?, command).await?;
+    let case = call.case_after(&message.case_id, meta.as_ref()).await;
     Ok(v1::PutPaymentResponse {
         meta,
-        warnings: Vec::from_iter(backend.reuse_warning(&context, &case)),
+        warnings: Vec::from_iter(call.reuse_warning(&case)),
         paid_kopecks: case?.paid_kopecks(),
     })
 }
 
 pub(super) async fn cancel_refund(
-    backend: Arc<crate::node_backend::NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::CancelRefundRequest,
-) -> Result<v1::CancelRefundResponse, Failure> {
+) -> Result<v1::CancelRefundResponse> {
     let command = ledger::Command::CancelRefund { print: message.print };
-    let (_, meta) =
-        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command.into()).await?;
+    let (_, meta) = call.command_to::<Case>(case_ref(&message.case_id)?, command.into()).await?;
     Ok(v1::CancelRefundResponse { meta })
 }
 

@@ -14,11 +14,10 @@ mod submit;
 
 use crate::{
     access::scope::Scope,
-    backend::{Backend, WriteRequest, case_not_in_replica, unexpected_reply},
-    failure::Failure,
+    backend::{Backend, case_not_in_replica, unexpected_reply},
+    call::{Call, NodeRead, ReadCall, WriteCall},
+    failure::{Failure, Result},
     lookup::case_ref,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     paging::{cursor_bytes, cursor_from},
     rpc::Routes,
     wire::{self, date_opt, required},
@@ -35,33 +34,15 @@ use okno_domain::{
 };
 use okno_proto::v1;
 use okno_runtime::{CaseFilter, Read};
-use std::sync::Arc;
 
 const CASES_PAGE: (u32, u32) = (50, 200);
 /// The maximum number of internal requests in a list.
 const INTERNAL_REQUESTS_MAX: usize = 200;
 
 impl Backend {
-    /// Refuses a filter that names an unknown office or officer. Call it only after the list came back empty,
-    /// because an entry removed from the directory may still have cases.
-    async fn expect_known(&self, context: &CallContext, filter: &CaseFilter) -> Result<(), Failure> {
-        if let Some(office) = office_of(filter) {
-            return self.expect_office(context, office).await;
-        }
-        let directory = self.query.world().directory.clone();
-        match filter {
-            CaseFilter::Officer(officer) if directory.person(officer).is_none() => {
-                let unknown = refuse(DIRECTORY_ENTRY_UNKNOWN);
-                let people = directory.people().map(|person| person.id.as_str());
-                Err(Failure::Refused(with_known(unknown, "person", officer, people)))
-            }
-            _ => Ok(()),
-        }
-    }
-
     /// On an office server, refuses a filter that needs cases missing from the replica: closed cases and
     /// those of other offices.
-    fn expect_in_replica(&self, filter: &CaseFilter, scope: &Scope) -> Result<(), Failure> {
+    fn expect_in_replica(&self, filter: &CaseFilter, scope: &Scope) -> Result<()> {
         let Some(own) = self.platform.office() else { return Ok(()) };
         let only_own =
             matches!(scope, Scope::Offices(offices) if offices.iter().all(|office| office == own.code()));
@@ -79,7 +60,7 @@ impl Backend {
         &self,
         case: Option<&Case>,
         message: v1::CorrectApplicantsRequest,
-    ) -> Result<(Command, Vec<String>), Failure> {
+    ) -> Result<(Command, Vec<String>)> {
         let (mut applicants, ids) = (people::applicants_from(message.applicants)?, message.party_ids);
         let mut warnings = case
             .filter(|_| !message.complete && !self.earlier.complete_corrections)
@@ -94,31 +75,50 @@ impl Backend {
     }
 
     /// Reads a case once this node has applied a write to it.
-    async fn case_after(&self, id: &str, meta: Option<&v1::WriteMeta>) -> Result<Case, Failure> {
+    async fn case_after(&self, id: &str, meta: Option<&v1::WriteMeta>) -> Result<Case> {
         self.wait_for_commit(meta.map_or(0, |meta| meta.applied_index)).await?;
         self.stored_case(&case_ref(id)?.id)
     }
+}
+
+impl Call {
+    /// Refuses a filter that names an unknown office or officer. Call it only after the list came back empty,
+    /// because an entry removed from the directory may still have cases.
+    async fn expect_known(&self, filter: &CaseFilter) -> Result<()> {
+        if let Some(office) = office_of(filter) {
+            return self.expect_office(office).await;
+        }
+        let directory = self.query.world().directory.clone();
+        match filter {
+            CaseFilter::Officer(officer) if directory.person(officer).is_none() => {
+                let unknown = refuse(DIRECTORY_ENTRY_UNKNOWN);
+                let people = directory.people().map(|person| person.id.as_str());
+                Err(Failure::Refused(with_known(unknown, "person", officer, people)))
+            }
+            _ => Ok(()),
+        }
+    }
 
     /// Refuses a caller who is no officer of the case, and records the denial. Handlers call it before they store a file.
-    pub fn expect_officer(&self, context: &CallContext, case: &Case) -> Result<(), Failure> {
-        case.expect_officer(&context.caller().id, &self.query.world().directory)
+    pub fn expect_officer(&self, case: &Case) -> Result<()> {
+        case.expect_officer(&self.caller().id, &self.query.world().directory)
             .map_err(Failure::Refused)
-            .inspect_err(|failure| self.record_denial(context, failure.reason()))
+            .inspect_err(|failure| self.record_denial(failure.reason()))
     }
 
     /// Loads a case, checks that the caller may read it, and records the read in the security log.
-    pub fn readable_case(&self, context: &CallContext, id: &str) -> Result<Read<Case>, Failure> {
-        let case = self.unchecked_case(context, id)?;
-        self.check_case(context, &case.value)?;
-        self.record_read(context, id)?;
+    pub fn readable_case(&self, id: &str) -> Result<Read<Case>> {
+        let case = self.unchecked_case(id)?;
+        self.check_case(&case.value)?;
+        self.record_read(id)?;
         Ok(case)
     }
 
     /// Loads a case for an access check. A caller who may read no case is refused whether or not it exists.
-    pub(crate) fn unchecked_case(&self, context: &CallContext, id: &str) -> Result<Read<Case>, Failure> {
-        self.scope(context)?;
+    pub(crate) fn unchecked_case(&self, id: &str) -> Result<Read<Case>> {
+        self.scope()?;
         let found = self.query.case(id).map_err(|error| self.storage_failure(error))?;
-        found.ok_or_else(|| self.missing_case(context, id))
+        found.ok_or_else(|| self.missing_case(id))
     }
 }
 
@@ -153,28 +153,22 @@ pub fn routes(routes: &mut Routes) {
         .unary(papers::list);
 }
 
-async fn open_case(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
-    mut message: v1::OpenCaseRequest,
-) -> Result<v1::OpenCaseResponse, Failure> {
-    message.office = backend.resolve_office(&message.office);
+async fn open_case(call: WriteCall, mut message: v1::OpenCaseRequest) -> Result<v1::OpenCaseResponse> {
+    message.office = call.resolve_office(&message.office);
     let (json, edition) = (std::mem::take(&mut message.answers_json), message.edition);
     let opening = convert::open_from(message)?;
     let applicants = opening.applicants.clone();
     // The receipt code needs the key, which the leader may not have created yet.
-    backend.ensure_key().await;
+    call.ensure_key().await;
     // The id derives from the request, so that a retry opens the same case.
-    let id = case_id(&request.principal, request.request_id);
+    let id = case_id(&call.request.principal, call.request.request_id);
     let target = EntityRef { kind: Kind::Case, id: id.clone() };
-    let verdict =
-        backend.judge_opening(&context, (&opening.office, &opening.service), &json, edition).await?;
+    let verdict = call.judge_opening((&opening.office, &opening.service), &json, edition).await?;
     let outcome = match verdict.transpose() {
-        None => backend.command_to::<Case>(&context, request, target, opening.into()).await,
+        None => call.command_to::<Case>(target, opening.into()).await,
         Some(verdict) => {
             let command = |answers| Command::from(Opening { answers: Some(answers), ..opening });
-            backend.command_with_answers(&context, (request, target), verdict, command).await
+            call.command_with_answers(target, verdict, command).await
         }
     };
     match outcome? {
@@ -186,15 +180,10 @@ async fn open_case(
     }
 }
 
-async fn add_document(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::AddDocumentRequest,
-) -> Result<v1::AddDocumentResponse, Failure> {
+async fn add_document(call: WriteCall, message: v1::AddDocumentRequest) -> Result<v1::AddDocumentResponse> {
     let target = case_ref(&message.case_id)?;
     let command = convert::add_document_from(message)?;
-    match backend.command_to::<Case>(&context, request, target, command).await? {
+    match call.command_to::<Case>(target, command).await? {
         (Reply::DocumentAdded { document }, meta) => {
             Ok(v1::AddDocumentResponse { meta, document_number: document, warnings: Vec::new() })
         }
@@ -206,46 +195,37 @@ async fn add_document(
 }
 
 async fn remove_document(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: WriteCall,
     message: v1::RemoveDocumentRequest,
-) -> Result<v1::RemoveDocumentResponse, Failure> {
+) -> Result<v1::RemoveDocumentResponse> {
     let target = case_ref(&message.case_id)?;
     let command = Command::RemoveDocument { document: message.document_number };
-    match backend.command_to::<Case>(&context, request, target, command).await? {
+    match call.command_to::<Case>(target, command).await? {
         (Reply::DocumentRemoved, meta) => Ok(v1::RemoveDocumentResponse { meta }),
         _ => Err(unexpected_reply()),
     }
 }
 
-async fn advance_case(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::AdvanceCaseRequest,
-) -> Result<v1::AdvanceCaseResponse, Failure> {
+async fn advance_case(call: WriteCall, message: v1::AdvanceCaseRequest) -> Result<v1::AdvanceCaseResponse> {
     let target = case_ref(&message.case_id)?;
     let step = convert::step_from(message.step)?;
     if step.level() >= level::SERVICES {
         // The leader may run the previous release, which could not decode the step.
-        backend.require_level(&context, step.level()).await?;
+        call.require_level(step.level()).await?;
     }
     let command = Command::Advance { step };
-    match backend.command_to::<Case>(&context, request, target, command).await? {
+    match call.command_to::<Case>(target, command).await? {
         (Reply::Advanced(advanced), meta) => Ok(advanced_response(advanced, meta)),
         _ => Err(unexpected_reply()),
     }
 }
 
 async fn take_over_case(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: WriteCall,
     message: v1::TakeOverCaseRequest,
-) -> Result<v1::TakeOverCaseResponse, Failure> {
+) -> Result<v1::TakeOverCaseResponse> {
     let target = case_ref(&message.case_id)?;
-    match backend.command_to::<Case>(&context, request, target, Command::TakeOver).await? {
+    match call.command_to::<Case>(target, Command::TakeOver).await? {
         (Reply::TakenOver { officer, before }, meta) => {
             Ok(v1::TakeOverCaseResponse { meta, officer, officer_before: before })
         }
@@ -254,88 +234,80 @@ async fn take_over_case(
 }
 
 async fn correct_applicants(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: WriteCall,
     message: v1::CorrectApplicantsRequest,
-) -> Result<v1::CorrectApplicantsResponse, Failure> {
+) -> Result<v1::CorrectApplicantsResponse> {
     let target = case_ref(&message.case_id)?;
     if !message.party_ids.is_empty() {
-        backend.require_level(&context, level::PARTIES).await?;
+        call.require_level(level::PARTIES).await?;
     }
-    backend.read_barrier(&context, None).await?;
-    let case = backend.query.case(&target.id).map_err(|error| backend.storage_failure(error))?;
-    let (command, remarks) = backend.correction(case.as_ref().map(|read| &read.value), message)?;
-    let (reply, meta) = backend.command_to::<Case>(&context, request, target, command).await?;
+    call.read_barrier(None).await?;
+    let case = call.query.case(&target.id).map_err(|error| call.storage_failure(error))?;
+    let (command, remarks) = call.correction(case.as_ref().map(|read| &read.value), message)?;
+    let (reply, meta) = call.command_to::<Case>(target, command).await?;
     Ok(v1::CorrectApplicantsResponse { meta, warnings: [reply.into_warnings(), remarks].concat() })
 }
 
-async fn get_case(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::GetCaseRequest,
-) -> Result<v1::GetCaseResponse, Failure> {
+async fn get_case(call: ReadCall, message: v1::GetCaseRequest) -> Result<v1::GetCaseResponse> {
     let target = case_ref(&message.case_id)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let case = backend.unchecked_case(&context, &target.id)?;
-    let only_progress = backend.reads_only_progress(context.caller(), &case.value);
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let case = call.unchecked_case(&target.id)?;
+    let only_progress = call.reads_only_progress(call.caller(), &case.value);
     if only_progress {
-        context.audit.access_granted();
+        call.context.audit.access_granted();
     } else {
-        backend.check_case(&context, &case.value)?;
+        call.check_case(&case.value)?;
     }
-    backend.record_read(&context, &target.id)?;
-    let mut whole = convert::case(&case.value, &backend.query.world().catalogue, context.language);
+    call.record_read(&target.id)?;
+    let mut whole = convert::case(&case.value, &call.query.world().catalogue, call.context.language);
     // An older node would ignore a party's id, and hand out every copy.
-    if backend.platform.level() >= level::PARTIES {
+    if call.platform.level() >= level::PARTIES {
         whole.parties = convert::parties(&case.value);
     }
-    if let Some(reader) = backend.outsider(context.caller()) {
+    if let Some(reader) = call.outsider(call.caller()) {
         convert::hide_requests(&mut whole, &case.value, &reader);
         whole.documents.retain(|one| !one.superseded);
         whole.ledger = None;
-        whole.key = case.value.key_for(context.caller().kind.name(), &context.caller().id).to_owned();
+        whole.key = case.value.key_for(call.caller().kind.name(), &call.caller().id).to_owned();
     }
     Ok(v1::GetCaseResponse {
-        meta: backend.read_meta_at(case.applied_index),
+        meta: call.read_meta_at(case.applied_index),
         case: Some(if only_progress { convert::progress(whole) } else { whole }),
     })
 }
 
-async fn list_cases(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::ListCasesRequest,
-) -> Result<v1::ListCasesResponse, Failure> {
-    if crate::access::grants::is_outside(context.caller()) {
-        return own::list(&backend, &context, &message).await;
+async fn list_cases(call: ReadCall, message: v1::ListCasesRequest) -> Result<v1::ListCasesResponse> {
+    if crate::access::grants::is_outside(call.context().caller()) {
+        return own::list(call, &message).await;
     }
-    if let Some(found) = super::cases::old_numbers::find_by_old_number(&backend, &context, &message).await? {
+    if let Some(found) =
+        super::cases::old_numbers::find_by_old_number(call.before_barrier(), &message).await?
+    {
         return Ok(found);
     }
     let (filter, canonical) = filter_from(message.filter.as_ref())?;
-    let filter = backend.resolve_filter(filter);
+    let filter = call.before_barrier().resolve_filter(filter);
     let canonical = canonical.as_bytes();
-    let page = backend.page(&context, message.page_size, CASES_PAGE, canonical, &message.page_token)?;
+    let page = call.page(message.page_size, CASES_PAGE, canonical, &message.page_token)?;
     let after = page.after.as_deref().map(cursor_from).transpose()?;
-    backend.require_level(&context, level_of(&filter)).await?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let filter = backend.resolve_applicant_filter(filter, message.filter.as_ref())?;
-    let scope = backend.scope(&context)?;
+    call.require_level(level_of(&filter)).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let filter = call.resolve_applicant_filter(filter, message.filter.as_ref())?;
+    let scope = call.scope()?;
     if let Some(office) = office_of(&filter) {
-        backend.check_scope(&context, &scope, office)?;
+        call.check_scope(&scope, office)?;
     }
     // The scope filters the result below.
-    context.audit.access_granted();
-    backend.expect_in_replica(&filter, &scope)?;
-    context.audit.note_search(backend.filter_hashes(&filter));
-    backend.record_read(&context, &subject_of(&filter))?;
-    let found = backend.blocking_read(|| backend.query.list_cases(&filter, after.as_ref(), page.size))?;
+    call.context.audit.access_granted();
+    call.expect_in_replica(&filter, &scope)?;
+    call.context.audit.note_search(call.filter_hashes(&filter));
+    call.record_read(&subject_of(&filter))?;
+    let found = call.blocking_read(|| call.query.list_cases(&filter, after.as_ref(), page.size))?;
     if found.cursor_lost {
         return Err(Failure::page_token_stale());
     }
     if found.cases.is_empty() && after.is_none() {
-        backend.expect_known(&context, &filter).await?;
+        call.expect_known(&filter).await?;
         // An empty search by applicant number is not refused: reception runs it for every visitor and must be
         // able to continue.
         let is_search = matches!(
@@ -345,42 +317,41 @@ async fn list_cases(
                 | CaseFilter::Phone { .. }
                 | CaseFilter::Office(_)
         );
-        if is_search && backend.platform.office().is_some() {
+        if is_search && call.platform.office().is_some() {
             return Err(case_not_in_replica());
         }
     }
     let readable = found.cases.iter().filter(|case| scope.covers_case(&case.value));
     let erased = match &filter {
         CaseFilter::Number(number) if found.cases.is_empty() => {
-            backend.blocking_read(|| backend.query.snapshot()?.erased_by_number("", &number.to_string()))?
+            call.blocking_read(|| call.query.snapshot()?.erased_by_number("", &number.to_string()))?
         }
         _ => None,
     };
     Ok(v1::ListCasesResponse {
         erased_id: match erased {
-            Some(case) if backend.erased_case(&context, &case.id)?.is_some() => case.id,
+            Some(case) if call.erased_case(&case.id)?.is_some() => case.id,
             _ => String::new(),
         },
-        meta: backend.read_meta_at(found.applied_index),
+        meta: call.read_meta_at(found.applied_index),
         cases: readable.map(|case| convert::summary(&case.value)).collect(),
         next_page_token: found
             .next
-            .map(|next| backend.next_page(&context, canonical, &cursor_bytes(&next)))
+            .map(|next| call.next_page(canonical, &cursor_bytes(&next)))
             .unwrap_or_default(),
     })
 }
 
 async fn list_internal_requests(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::ListInternalRequestsRequest,
-) -> Result<v1::ListInternalRequestsResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let office = backend.readable_office(&context, &message.office).await?;
-    backend.record_read(&context, &format!("list internal requests office={office}"))?;
-    let meta = backend.read_meta();
-    let found = backend
-        .blocking_read(|| backend.query.snapshot()?.internal_requests(&office, INTERNAL_REQUESTS_MAX + 1))?;
+) -> Result<v1::ListInternalRequestsResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let office = call.readable_office(&message.office).await?;
+    call.record_read(&format!("list internal requests office={office}"))?;
+    let meta = call.read_meta();
+    let found =
+        call.blocking_read(|| call.query.snapshot()?.internal_requests(&office, INTERNAL_REQUESTS_MAX + 1))?;
     let requests = found.iter().take(INTERNAL_REQUESTS_MAX).map(|(case, request)| v1::OpenInternalRequest {
         case: Some(convert::summary(case)),
         request: Some(crate::features::correspondence::convert::request(request)),
@@ -417,7 +388,7 @@ impl Backend {
         &self,
         filter: CaseFilter,
         given: Option<&v1::CaseFilter>,
-    ) -> Result<CaseFilter, Failure> {
+    ) -> Result<CaseFilter> {
         let Some(v1::case_filter::By::Applicant(text)) = given.and_then(|given| given.by.as_ref()) else {
             return Ok(filter);
         };
@@ -432,7 +403,7 @@ impl Backend {
 }
 
 /// Converts a protobuf filter. Also returns its canonical form, to which page tokens are bound.
-pub(crate) fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter, String), Failure> {
+pub(crate) fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter, String)> {
     use v1::case_filter::By;
     let by = filter.and_then(|filter| filter.by.as_ref()).ok_or_else(|| {
         Failure::field(

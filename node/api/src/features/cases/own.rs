@@ -4,8 +4,8 @@ use super::{CASES_PAGE, convert, cursor_bytes, cursor_from, filter_from, office_
 use crate::{
     access::grants::{Visibility, outside_rights},
     backend::Backend,
-    failure::Failure,
-    middleware::CallContext,
+    call::ReadCall,
+    failure::{Failure, Result},
 };
 use okno_domain::{
     case::{Case, copies::opener_key, ledger::List},
@@ -117,11 +117,7 @@ impl Listing<'_> {
     }
 }
 
-pub(super) async fn list(
-    backend: &Backend,
-    context: &CallContext,
-    message: &v1::ListCasesRequest,
-) -> Result<v1::ListCasesResponse, Failure> {
+pub(super) async fn list(call: ReadCall, message: &v1::ListCasesRequest) -> Result<v1::ListCasesResponse> {
     let given = message.filter.as_ref().filter(|filter| filter.by.is_some());
     let (filter, canonical) = given.map(|given| filter_from(Some(given))).transpose()?.unzip();
     if !matches!(
@@ -134,22 +130,22 @@ pub(super) async fn list(
             "expected none, number or office: an outside system has no other filter",
         ));
     }
-    let listing =
-        Listing { backend, caller: context.caller(), filter: filter.map(|own| backend.resolve_filter(own)) };
-    let binding = format!("{} {}", listing.caller.principal, canonical.unwrap_or_default()).into_bytes();
-    let page = backend.page(context, message.page_size, CASES_PAGE, &binding, &message.page_token)?;
+    let filter = filter.map(|own| call.before_barrier().resolve_filter(own));
+    let binding =
+        format!("{} {}", call.context().caller().principal, canonical.unwrap_or_default()).into_bytes();
+    let page = call.page(message.page_size, CASES_PAGE, &binding, &message.page_token)?;
     let start = page.after.as_deref().map(cursor_from).transpose()?.unwrap_or_default();
-    backend.require_level(context, level::PARTIES).await?;
-    backend.read_barrier(context, message.read.as_ref()).await?;
+    call.require_level(level::PARTIES).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let listing = Listing { backend: &call, caller: call.caller(), filter };
     if let Some(office) = listing.filter.as_ref().and_then(office_of) {
-        backend.expect_office(context, office).await?;
+        call.expect_office(office).await?;
     }
-    context.audit.access_granted();
-    backend.record_read(context, &listing.filter.as_ref().map_or("list own".to_owned(), subject_of))?;
-    let meta = backend.read_meta();
-    let (cases, next) =
-        backend.blocking_read(|| listing.page(&backend.query.snapshot()?, &start, page.size))?;
-    let next_page_token = next.map(|next| backend.next_page(context, &binding, &cursor_bytes(&next)));
+    call.context.audit.access_granted();
+    call.record_read(&listing.filter.as_ref().map_or("list own".to_owned(), subject_of))?;
+    let meta = call.read_meta();
+    let (cases, next) = call.blocking_read(|| listing.page(&call.query.snapshot()?, &start, page.size))?;
+    let next_page_token = next.map(|next| call.next_page(&binding, &cursor_bytes(&next)));
     Ok(v1::ListCasesResponse {
         meta,
         cases,

@@ -2,12 +2,10 @@
 
 use super::{convert::summary, obligations::with_papers};
 use crate::{
-    backend::WriteRequest,
+    call::{NodeRead, NodeWrite},
     event_text::{EventText, event_text},
-    failure::{Failure, Language},
+    failure::{Failure, Language, Result},
     lookup::case_ref,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     wire::term_from,
 };
 use okno_domain::{
@@ -23,7 +21,6 @@ use okno_domain::{
 };
 use okno_proto::v1::{self, PaperHolder};
 use okno_runtime::CaseFilter;
-use std::sync::Arc;
 
 const PAGE: (u32, u32) = (50, 50);
 /// The holders that a clerk may name.
@@ -122,11 +119,9 @@ pub(crate) fn describe(entry: &Entry, language: Language) -> EventText {
 }
 
 pub(super) async fn move_papers(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::MovePapersRequest,
-) -> Result<v1::MovePapersResponse, Failure> {
+) -> Result<v1::MovePapersResponse> {
     let items = message
         .papers
         .iter()
@@ -144,65 +139,55 @@ pub(super) async fn move_papers(
         note: typed::line(&message.note),
         seen: message.seen_moves,
     };
-    let (_, meta) =
-        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command.into()).await?;
+    let (_, meta) = call.command_to::<Case>(case_ref(&message.case_id)?, command.into()).await?;
     Ok(v1::MovePapersResponse { meta })
 }
 
 pub(super) async fn recall(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::RecallPapersRequest,
-) -> Result<v1::RecallPapersResponse, Failure> {
+) -> Result<v1::RecallPapersResponse> {
     let command = Command::Recall { reason: typed::line(&message.reason) };
-    let (_, meta) =
-        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command.into()).await?;
+    let (_, meta) = call.command_to::<Case>(case_ref(&message.case_id)?, command.into()).await?;
     Ok(v1::RecallPapersResponse { meta })
 }
 
 pub(super) async fn return_result(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::ReturnResultRequest,
-) -> Result<v1::ReturnResultResponse, Failure> {
+) -> Result<v1::ReturnResultResponse> {
     let command = Command::ReturnResult {
         reason: typed::line(&message.reason),
         term: term_from("term", &message.term.unwrap_or_default())?,
     };
-    let (_, meta) =
-        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command.into()).await?;
+    let (_, meta) = call.command_to::<Case>(case_ref(&message.case_id)?, command.into()).await?;
     Ok(v1::ReturnResultResponse { meta })
 }
 
 pub(super) async fn list(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::ListPaperWorkRequest,
-) -> Result<v1::ListPaperWorkResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let office = backend.readable_office(&context, &message.office).await?;
-    backend.record_read(&context, &format!("list papers office={office}"))?;
+) -> Result<v1::ListPaperWorkResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let office = call.readable_office(&message.office).await?;
+    call.record_read(&format!("list papers office={office}"))?;
     let key = if message.to_send { List::ToSend } else { List::ToReturn }.key(&office);
-    let page = backend.page(&context, 0, PAGE, &key, &message.page_token)?;
+    let page = call.page(0, PAGE, &key, &message.page_token)?;
     let after = page.after.as_deref().map(super::cursor_from).transpose()?;
     let (found, world) = (
-        backend.blocking_read(|| {
-            backend.query.list_cases(&CaseFilter::Applicant(key), after.as_ref(), page.size)
-        })?,
-        backend.query.world(),
+        call.blocking_read(|| call.query.list_cases(&CaseFilter::Applicant(key), after.as_ref(), page.size))?,
+        call.query.world(),
     );
     let cases = found.cases.iter().map(|read| v1::CaseSummary {
         obligations: with_papers(&read.value, &world.catalogue),
         ..summary(&read.value)
     });
     Ok(v1::ListPaperWorkResponse {
-        meta: backend.read_meta_at(found.applied_index),
+        meta: call.read_meta_at(found.applied_index),
         cases: cases.collect(),
         next_page_token: found
             .next
-            .map(|next| backend.next_page(&context, &key, &super::cursor_bytes(&next)))
+            .map(|next| call.next_page(&key, &super::cursor_bytes(&next)))
             .unwrap_or_default(),
     })
 }

@@ -3,9 +3,9 @@
 use super::{convert, submit::further};
 use crate::{
     backend::{Backend, WriteRequest},
-    failure::Failure,
+    call::{Call, NodeWrite, WriteCall},
+    failure::{Failure, Result},
     lookup::case_ref,
-    middleware::CallContext,
     preview::as_caller,
 };
 use okno_application::limits::BATCH_MAX;
@@ -24,11 +24,11 @@ use okno_domain::{
 };
 use okno_proto::v1;
 use okno_runtime::CaseFilter;
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
 
 impl Backend {
     /// Returns the other cases of a case's batch. Those from below feature level 11 are found by their first applicant.
-    pub(crate) fn batch_beside(&self, case: &Case) -> Result<Vec<Case>, Failure> {
+    pub(crate) fn batch_beside(&self, case: &Case) -> Result<Vec<Case>> {
         let (head, mut found) = (case.head(), BTreeMap::new());
         let keys = [Some(List::Batch.key(&head.details.batch)), head.applicant_keys.first().copied()];
         for key in keys.into_iter().flatten().filter(|_| !head.details.batch.is_empty()) {
@@ -48,14 +48,16 @@ impl Backend {
         }
         Ok(found.into_values().collect())
     }
+}
 
+impl Call {
     /// Loads a case that the caller works on, followed by the cases that its plans may change.
-    pub(crate) async fn with_related(&self, context: &CallContext, id: &str) -> Result<Vec<Case>, Failure> {
+    pub(crate) async fn with_related(&self, id: &str) -> Result<Vec<Case>> {
         let id = case_ref(id)?.id;
-        self.read_barrier(context, None).await?;
-        let case = self.unchecked_case(context, &id)?.value;
-        self.check_case(context, &case)?;
-        let (mut cases, scope) = (self.batch_beside(&case)?, self.scope(context)?);
+        self.read_barrier(None).await?;
+        let case = self.unchecked_case(&id)?.value;
+        self.check_case(&case)?;
+        let (mut cases, scope) = (self.batch_beside(&case)?, self.scope()?);
         if let Some(old) = case.moved_from().filter(|_| self.platform.office().is_none()) {
             cases.extend(self.blocking_read(|| self.query.case(old))?.map(|read| read.value));
         }
@@ -63,24 +65,24 @@ impl Backend {
         cases.insert(0, case);
         Ok(cases)
     }
+}
 
+impl WriteCall {
     /// Tries a plan on copies of its cases, and then sends it. The last command has the call's own request id, and gives the reply.
     pub(crate) async fn run_plan(
         &self,
-        context: &CallContext,
-        request: WriteRequest,
         mut cases: Vec<Case>,
         mut plan: Plan,
-    ) -> Result<(Reply, Option<v1::WriteMeta>), Failure> {
+    ) -> Result<(Reply, Option<v1::WriteMeta>)> {
         let last = plan.pop().ok_or_else(crate::backend::unexpected_reply)?;
         plan.retain(|(_, command)| level::allows(self.platform.level(), command.row().level));
         let own = cases.iter().find(|case| case.id() == last.0).cloned();
         // A repeated call has only its last command left, which must get its remembered reply.
         for (id, command) in plan.iter().chain([&last]).filter(|_| !plan.is_empty()) {
             let Some(case) = cases.iter_mut().find(|case| case.id() == id) else { continue };
-            let tried = as_caller(self, context, &case_ref(id)?, |domain| Ok(try_on(case, command, domain)))?;
+            let tried = as_caller(self, &case_ref(id)?, |domain| Ok(try_on(case, command, domain)))?;
             let Err(refusal) = tried else { continue };
-            return as_caller(self, context, &case_ref(&last.0)?, |domain| {
+            return as_caller(self, &case_ref(&last.0)?, |domain| {
                 // Input that the caller's own case refuses too is no fault of the other one.
                 let is_own = *id == last.0
                     || case.head().due.is_none()
@@ -92,11 +94,11 @@ impl Backend {
             let hash = sha256(format!("{id} {command:?}").as_bytes());
             let own = WriteRequest {
                 hash,
-                ..further(&request, u32::from_be_bytes([hash[0], hash[1], hash[2], hash[3]]))
+                ..further(&self.request, u32::from_be_bytes([hash[0], hash[1], hash[2], hash[3]]))
             };
-            self.command_to::<Case>(context, own, case_ref(&id)?, command).await?;
+            self.with_request(own).command_to::<Case>(case_ref(&id)?, command).await?;
         }
-        self.command_to::<Case>(context, request, case_ref(&last.0)?, last.1).await
+        self.command_to::<Case>(case_ref(&last.0)?, last.1).await
     }
 }
 
@@ -131,64 +133,52 @@ fn naming(case: &Case, refusal: Refusal) -> Refusal {
     }
 }
 
-pub(super) async fn take_step(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::TakeStepRequest,
-) -> Result<v1::TakeStepResponse, Failure> {
+pub(super) async fn take_step(call: WriteCall, message: v1::TakeStepRequest) -> Result<v1::TakeStepResponse> {
     let (advance, mut with) = (message.advance.unwrap_or_default(), message.with_case_ids);
     with.sort();
     with.dedup();
     let ticks = message.returned.map(|own| Ticks { returned: own.documents, rest_kept: own.rest_kept });
     let intent =
         Intent { step: convert::step_from(advance.step)?, with, ticks, needed: typed::line(&message.needed) };
-    backend.require_level(&context, intent.step.level()).await?;
-    let cases = backend.with_related(&context, &advance.case_id).await?;
+    call.require_level(intent.step.level()).await?;
+    let cases = call.with_related(&advance.case_id).await?;
     let plan = cases[0].plan_step(intent, &cases[1..]).map_err(Failure::Refused)?;
-    Ok(v1::TakeStepResponse { meta: backend.run_plan(&context, request, cases, plan).await?.1 })
+    Ok(v1::TakeStepResponse { meta: call.run_plan(cases, plan).await?.1 })
 }
 
 pub(super) async fn correct_batch(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: WriteCall,
     message: v1::CorrectBatchRequest,
-) -> Result<v1::CorrectBatchResponse, Failure> {
+) -> Result<v1::CorrectBatchResponse> {
     let correction = message.correction.unwrap_or_default();
     let (cases, mut plan, mut remarks) =
-        (backend.with_related(&context, &correction.case_id).await?, Plan::new(), Vec::new());
+        (call.with_related(&correction.case_id).await?, Plan::new(), Vec::new());
     for case in cases[0].corrected_with(&cases[1..]).chain([&cases[0]]) {
         // The ids of the parties are those of the named case alone.
         let party_ids = if case.id() == cases[0].id() { correction.party_ids.clone() } else { Vec::new() };
         let command: Command;
-        (command, remarks) = backend
-            .correction(Some(case), v1::CorrectApplicantsRequest { party_ids, ..correction.clone() })?;
+        (command, remarks) =
+            call.correction(Some(case), v1::CorrectApplicantsRequest { party_ids, ..correction.clone() })?;
         plan.push((case.id().to_owned(), command));
     }
-    let (reply, meta) = backend.run_plan(&context, request, cases, plan).await?;
+    let (reply, meta) = call.run_plan(cases, plan).await?;
     Ok(v1::CorrectBatchResponse { meta, warnings: [reply.into_warnings(), remarks].concat() })
 }
 
-pub(super) async fn move_case(
-    backend: Arc<crate::node_backend::NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::MoveCaseRequest,
-) -> Result<v1::MoveCaseResponse, Failure> {
+pub(super) async fn move_case(call: NodeWrite, message: v1::MoveCaseRequest) -> Result<v1::MoveCaseResponse> {
     let mut cases = Vec::new();
-    backend.read_barrier(&context, None).await?;
+    call.read_barrier(None).await?;
     case_ref(&message.draft_id)
         .map_err(|_| Failure::field("draft_id", "ожидается UUID черновика", "expected the draft's UUID"))?;
     for id in [&message.case_id, &message.draft_id] {
-        let case = backend.unchecked_case(&context, &case_ref(id)?.id)?.value;
-        backend.check_case(&context, &case)?;
+        let case = call.unchecked_case(&case_ref(id)?.id)?.value;
+        call.check_case(&case)?;
         cases.push(case);
     }
-    let plan = cases[0].plan_move(&cases[1], &backend.query.world().catalogue).map_err(Failure::Refused)?;
-    let (_, meta) = backend.run_plan(&context, request, cases, plan).await?;
+    let plan = cases[0].plan_move(&cases[1], &call.query.world().catalogue).map_err(Failure::Refused)?;
+    let (_, meta) = call.run_plan(cases, plan).await?;
     Ok(v1::MoveCaseResponse {
-        paid_kopecks: backend.case_after(&message.draft_id, meta.as_ref()).await?.paid_kopecks(),
+        paid_kopecks: call.case_after(&message.draft_id, meta.as_ref()).await?.paid_kopecks(),
         meta,
     })
 }

@@ -3,10 +3,10 @@
 use super::{convert, fee, people};
 use crate::{
     access::grants::is_outside,
-    backend::{Backend, WriteRequest, unexpected_reply},
-    failure::Failure,
+    backend::{WriteRequest, unexpected_reply},
+    call::{Call, WriteCall},
+    failure::{Failure, Result},
     lookup::case_ref,
-    middleware::CallContext,
     wire,
 };
 use okno_application::limits::{BATCH_MAX, CODE_MAX};
@@ -25,11 +25,7 @@ use okno_proto::v1;
 use std::sync::Arc;
 
 /// Returns the case that a request names. All staff of an office share their keys.
-fn target(
-    request: &WriteRequest,
-    office: &str,
-    message: &v1::SubmitApplicationRequest,
-) -> Result<EntityRef, Failure> {
+fn target(request: &WriteRequest, office: &str, message: &v1::SubmitApplicationRequest) -> Result<EntityRef> {
     if !message.case_id.is_empty() {
         return case_ref(&message.case_id);
     }
@@ -52,12 +48,11 @@ pub(super) fn further(request: &WriteRequest, n: u32) -> WriteRequest {
     WriteRequest { request_id: uuid::Uuid::from_bytes(bytes), ..request.clone() }
 }
 
-impl Backend {
+impl Call {
     async fn submitted_documents(
-        self: &Arc<Self>,
-        context: &CallContext,
+        &self,
         documents: Vec<v1::SubmittedDocument>,
-    ) -> Result<Vec<SubmittedDocument>, Failure> {
+    ) -> Result<Vec<SubmittedDocument>> {
         if documents.len() > BATCH_MAX {
             return Err(Failure::Refused(
                 refuse(CASE_LIMIT).with("documents", format!("at most {BATCH_MAX}")),
@@ -70,7 +65,7 @@ impl Backend {
             let (form, handling) = convert::form_from(form, handling)
                 .map_err(|failure| failure.within(&format!("documents[{n}].entry")))?;
             let files = self
-                .resolve_files(context, &files)
+                .resolve_files(&files)
                 .await
                 .map_err(|failure| failure.within(&format!("documents[{n}]")))?;
             all.push(SubmittedDocument {
@@ -85,31 +80,32 @@ impl Backend {
         }
         Ok(all)
     }
+}
 
+impl WriteCall {
     /// Runs a submission's commands one by one, for a cluster below feature level 10.
     async fn submit_in_steps(
         &self,
-        context: &CallContext,
-        (request, target): (&WriteRequest, &EntityRef),
+        target: &EntityRef,
         submission: &Submission,
-    ) -> Result<(Reply, Option<v1::WriteMeta>), Failure> {
-        self.read_barrier(context, None).await?;
+    ) -> Result<(Reply, Option<v1::WriteMeta>)> {
+        self.read_barrier(None).await?;
         let stored = self.query.case(&target.id).map_err(|error| self.storage_failure(error))?;
         if let Some(stored) = &stored {
-            self.check_case(context, &stored.value)?;
+            self.check_case(&stored.value)?;
         }
         let case = stored.map_or_else(|| Case::empty(&target.id), |read| read.value);
         let (commands, documents) = case
-            .plan(submission, &request.principal, &self.query.world().catalogue)
+            .plan(submission, &self.request.principal, &self.query.world().catalogue)
             .map_err(Failure::Refused)?;
         let (mut warnings, mut meta) = (Vec::new(), None);
         for (at, command) in (0..).zip(commands.clone()) {
             // A retry has fewer commands left, so each is numbered from the end. The last one carries the call's own id.
             let own = match commands.len() as u32 - 1 - at {
-                0 => request.clone(),
-                left => further(request, left),
+                0 => self.request.clone(),
+                left => further(&self.request, left),
             };
-            let (reply, written) = self.command_to::<Case>(context, own, target.clone(), command).await?;
+            let (reply, written) = self.with_request(own).command_to::<Case>(target.clone(), command).await?;
             warnings.extend(reply.into_warnings());
             meta = written;
         }
@@ -119,12 +115,10 @@ impl Backend {
 }
 
 pub(super) async fn submit(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: WriteCall,
     mut message: v1::SubmitApplicationRequest,
-) -> Result<v1::SubmitApplicationResponse, Failure> {
-    if message.accept && request.principal.kind != "operator" {
+) -> Result<v1::SubmitApplicationResponse> {
+    if message.accept && call.request.principal.kind != "operator" {
         return Err(Failure::field(
             "accept",
             "документы принимает только специалист",
@@ -132,27 +126,25 @@ pub(super) async fn submit(
         ));
     }
     let mut application = message.application.take().unwrap_or_default();
-    application.office = backend.resolve_office(&application.office);
+    application.office = call.resolve_office(&application.office);
     let (json, edition) = (std::mem::take(&mut application.answers_json), application.edition);
     let mut opening = convert::open_from(application)?;
-    let target = target(&request, &opening.office, &message)?;
+    let target = target(&call.request, &opening.office, &message)?;
     opening.details.batch = typed::line(&message.batch);
-    let documents = backend.submitted_documents(&context, message.documents).await?;
-    let record = message.fee.map(|fee| fee::record_from(&backend, &fee));
+    let documents = call.submitted_documents(message.documents).await?;
+    let record = message.fee.map(|fee| fee::record_from(&call, &fee));
     let is_paid = record.as_ref().is_some_and(|record| record.paid_kopecks > 0);
-    backend.ensure_key().await;
-    let verdict =
-        backend.judge_opening(&context, (&opening.office, &opening.service), &json, edition).await?;
+    call.ensure_key().await;
+    let verdict = call.judge_opening((&opening.office, &opening.service), &json, edition).await?;
     if !message.case_id.is_empty() {
-        backend.read_barrier(&context, None).await?;
-        backend.unchecked_case(&context, &target.id)?;
+        call.read_barrier(None).await?;
+        call.unchecked_case(&target.id)?;
     }
 
     let applicants = opening.applicants.clone();
-    let case_bytes_max = backend.files.settings.case_bytes_max.as_u64();
-    let is_keyed = message.case_id.is_empty()
-        && is_outside(context.caller())
-        && backend.platform.level() >= level::LEDGERS;
+    let case_bytes_max = call.files.settings.case_bytes_max.as_u64();
+    let is_keyed =
+        message.case_id.is_empty() && is_outside(call.caller()) && call.platform.level() >= level::LEDGERS;
     let submission = |answers| Submission {
         opening: Arc::new(Opening { answers, ..opening }),
         documents,
@@ -161,37 +153,27 @@ pub(super) async fn submit(
         is_final: message.keep_existing,
         key: if is_keyed { message.key.trim().to_owned() } else { String::new() },
     };
-    let outcome = if backend.platform.level() < level::RULES {
-        backend
-            .submit_in_steps(&context, (&request, &target), &submission(verdict.map_err(Failure::Refused)?))
-            .await
+    let outcome = if call.platform.level() < level::RULES {
+        call.submit_in_steps(&target, &submission(verdict.map_err(Failure::Refused)?)).await
     } else if let Some(verdict) = verdict.transpose() {
         let command = |answers| Command::Submit(Box::new(submission(Some(answers))));
-        backend.command_with_answers(&context, (request.clone(), target.clone()), verdict, command).await
+        call.command_with_answers(target.clone(), verdict, command).await
     } else {
-        backend
-            .command_to::<Case>(
-                &context,
-                request.clone(),
-                target.clone(),
-                Command::Submit(Box::new(submission(None))),
-            )
-            .await
+        call.command_to::<Case>(target.clone(), Command::Submit(Box::new(submission(None)))).await
     };
     let (Reply::Submitted { mut state, documents, mut warnings }, mut meta) = outcome? else {
         return Err(unexpected_reply());
     };
     warnings.extend(people::doubts(&applicants));
     if is_paid {
-        warnings
-            .extend(backend.reuse_warning(&context, &backend.case_after(&target.id, meta.as_ref()).await));
+        warnings.extend(call.reuse_warning(&call.case_after(&target.id, meta.as_ref()).await));
     }
 
     // The acceptance is a commit of its own, because an offline office's acceptance is replayed even where its draft is not.
     if message.accept && state == State::Draft {
         let command = Command::Advance { step: Step::Accept };
         let (Reply::Advanced(advanced), written) =
-            backend.command_to::<Case>(&context, further(&request, 0), target.clone(), command).await?
+            call.with_request(further(&call.request, 0)).command_to::<Case>(target.clone(), command).await?
         else {
             return Err(unexpected_reply());
         };

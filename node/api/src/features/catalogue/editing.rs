@@ -2,11 +2,10 @@
 
 use super::{convert, definition::publication_from, unknown_edition, unknown_service};
 use crate::{
-    backend::{Backend, WriteRequest, unexpected_reply},
-    failure::{Failure, Language},
+    backend::unexpected_reply,
+    call::{Call, NodeRead, NodeWrite, ReadCall, WriteCall},
+    failure::{Failure, Language, Result},
     features::queue::bookings::BookingScope,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     preview::preview,
     wire::required,
 };
@@ -38,14 +37,9 @@ struct Loaded {
     unchanged: u32,
 }
 
-async fn submit(
-    backend: &Backend,
-    context: &CallContext,
-    request: WriteRequest,
-    command: Command,
-) -> Result<Loaded, Failure> {
+async fn submit(call: &WriteCall, command: Command) -> Result<Loaded> {
     let target = EntityRef { kind: Kind::Catalogue, id: ENTITY_ID.to_owned() };
-    match backend.command_to::<Catalogue>(context, request, target, command).await {
+    match call.command_to::<Catalogue>(target, command).await {
         Ok((Reply::Loaded { version, changed, unchanged }, meta)) => {
             Ok(Loaded { meta, version, changed, unchanged })
         }
@@ -65,51 +59,47 @@ async fn submit(
 }
 
 /// Reads the files of a load, and runs the checks that a load and its dry run share.
-async fn review(
-    backend: &Backend,
-    context: &CallContext,
-    files: Vec<v1::CatalogueFile>,
-) -> Result<(Load, CalendarReview), Failure> {
+async fn review(call: &Call, files: Vec<v1::CatalogueFile>) -> Result<(Load, CalendarReview)> {
     let sources: Vec<SourceFile> =
         files.into_iter().map(|file| SourceFile::new(file.path, file.text)).collect();
     // The files may refer to existing records, such as an authority loaded earlier. The leader validates the
     // load again when it decides.
-    let world = backend.query.world();
+    let world = call.query.world();
     let load = files::read(&sources, &world.catalogue)
         .map_err(|problems| Failure::Refused(check::refusal(&problems)))?;
-    backend.require_level(context, load.level()).await?;
-    let today = region_day(&world.directory, backend.wall_ms());
+    call.require_level(load.level()).await?;
+    let today = region_day(&world.directory, call.wall_ms());
     let review =
         world.catalogue.review_calendars(&load, &world.directory, today).map_err(Failure::Refused)?;
     Ok((load, review))
 }
 
 pub(super) async fn check_catalogue(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::CheckCatalogueRequest,
-) -> Result<v1::CheckCatalogueResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    backend.expect_service_editor(&context)?;
-    let (load, CalendarReview { after, risks, warnings }) = review(&backend, &context, message.files).await?;
-    let (world, this) =
-        (backend.query.world(), EntityRef { kind: Kind::Catalogue, id: ENTITY_ID.to_owned() });
-    preview::<Catalogue>(&backend, &context, (&this, &world.catalogue), &Command::Load(load))?;
+) -> Result<v1::CheckCatalogueResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    call.expect_service_editor()?;
+    let (load, CalendarReview { after, risks, warnings }) = review(&call, message.files).await?;
+    let (world, this) = (call.query.world(), EntityRef { kind: Kind::Catalogue, id: ENTITY_ID.to_owned() });
+    preview::<Catalogue>(&call, (&this, &world.catalogue), &Command::Load(load))?;
     let texts = |all: Vec<(String, String)>| {
-        all.into_iter().map(|(ru, en)| if context.language == Language::English { en } else { ru }).collect()
+        all.into_iter()
+            .map(|(ru, en)| if call.context.language == Language::English { en } else { ru })
+            .collect()
     };
     let mut response = v1::CheckCatalogueResponse {
-        meta: backend.read_meta(),
+        meta: call.read_meta(),
         risks: texts(risks),
         warnings: texts(warnings),
         ..Default::default()
     };
     let Some(after) = after else { return Ok(response) };
     let (world, mut cursor) = (World { catalogue: Arc::new(after), ..World::clone(&world) }, None);
-    let until = Instant::now() + context.deadline.saturating_duration_since(Instant::now()) * 3 / 4;
+    let until = Instant::now() + call.context.deadline.saturating_duration_since(Instant::now()) * 3 / 4;
     loop {
-        let (moved, next) = backend
-            .blocking_read(|| backend.query.snapshot()?.moved_cases(&world, cursor.as_ref(), CASES_PAGE))?;
+        let (moved, next) =
+            call.blocking_read(|| call.query.snapshot()?.moved_cases(&world, cursor.as_ref(), CASES_PAGE))?;
         (response.deadlines_moved, response.partly_counted) =
             (response.deadlines_moved + moved.len() as u32, next.is_some());
         if next.is_none() || Instant::now() > until {
@@ -121,27 +111,22 @@ pub(super) async fn check_catalogue(
 }
 
 pub(super) async fn load_catalogue(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::LoadCatalogueRequest,
-) -> Result<v1::LoadCatalogueResponse, Failure> {
-    let (load, review) = review(&backend, &context, message.files).await?;
-    if !message.confirm && !backend.earlier.unconfirmed_calendars {
+) -> Result<v1::LoadCatalogueResponse> {
+    let (load, review) = review(&call, message.files).await?;
+    if !message.confirm && !call.earlier.unconfirmed_calendars {
         review.expect_no_risk().map_err(Failure::Refused)?;
     }
-    let Loaded { meta, version, changed, unchanged } =
-        submit(&backend, &context, request, Command::Load(load)).await?;
-    let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), BookingScope::AllOffices).await;
+    let Loaded { meta, version, changed, unchanged } = submit(&call, Command::Load(load)).await?;
+    let hindered_bookings = call.hindered_after(meta.as_ref(), BookingScope::AllOffices).await;
     Ok(v1::LoadCatalogueResponse { meta, version, changed, unchanged, hindered_bookings })
 }
 
 pub(super) async fn publish_services(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::PublishServicesRequest,
-) -> Result<v1::PublishServicesResponse, Failure> {
+) -> Result<v1::PublishServicesResponse> {
     if message.services.iter().map(Message::encoded_len).sum::<usize>() > PUBLICATION_BYTES_MAX {
         let limit = PUBLICATION_BYTES_MAX / 1024;
         return Err(Failure::field(
@@ -154,10 +139,10 @@ pub(super) async fn publish_services(
         return Err(Failure::Refused(refuse(CATALOGUE_EMPTY_LOAD)));
     }
     // A parent, an office or the caller's role may have been written through another node a moment ago.
-    backend.read_barrier(&context, None).await?;
-    backend.expect_service_editor(&context)?;
-    backend.require_level(&context, level::SERVICES).await?;
-    let (world, now_ms) = (backend.query.world(), backend.wall_ms());
+    call.read_barrier(None).await?;
+    call.expect_service_editor()?;
+    call.require_level(level::SERVICES).await?;
+    let (world, now_ms) = (call.query.world(), call.wall_ms());
     let today = region_day(&world.directory, now_ms);
     let (publication, mut problems) = publication_from(&message.services, &world.catalogue, today);
     let review = world.catalogue.review(&publication, &world.directory, now_ms);
@@ -170,7 +155,7 @@ pub(super) async fn publish_services(
         (None, review.changed)
     } else {
         // Only the leader checks what the author has seen, so that a retry gets the reply of its first attempt.
-        let loaded = submit(&backend, &context, request, Command::Publish(publication)).await?;
+        let loaded = submit(&call, Command::Publish(publication)).await?;
         // The reply also counts the authorities that were added.
         let changed = (loaded.changed as usize).saturating_sub(authorities).min(services);
         (loaded.meta.filter(|_| loaded.changed > 0), changed)
@@ -185,22 +170,22 @@ pub(super) async fn publish_services(
 }
 
 pub(super) async fn export_service(
-    backend: Arc<Backend>,
-    context: CallContext,
+    call: ReadCall,
     message: v1::ExportServiceRequest,
-) -> Result<v1::ExportServiceResponse, Failure> {
+) -> Result<v1::ExportServiceResponse> {
     let code = typed::code(required("code", &message.code)?);
-    let (meta, catalogue) = backend.catalogue_at(&context, message.read.as_ref()).await?;
-    backend.expect_service_editor(&context)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, catalogue) = call.catalogue_with_meta();
+    call.expect_service_editor()?;
     let latest = catalogue.service(&code).ok_or_else(|| unknown_service(&catalogue, &code))?;
     let mut service = match message.edition {
         Some(edition) => catalogue.edition(&code, edition).ok_or_else(unknown_edition)?.clone(),
         None => latest.clone(),
     };
     // A file with a past date could not be loaded after a later edition, or in another region.
-    let today = backend.catalogue_day();
+    let today = call.catalogue_day();
     service.details.in_force_from = service.details.in_force_from.filter(|from| *from > today);
-    let form = backend.service_form(&service)?;
+    let form = call.service_form(&service)?;
     let text = super::convert::export(&service, &catalogue, &form)?;
     let file = v1::CatalogueFile { path: format!("services/{}.toml", service.code), text };
     Ok(v1::ExportServiceResponse { meta, file: Some(file) })

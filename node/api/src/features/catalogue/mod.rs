@@ -6,7 +6,13 @@ pub(crate) mod definition;
 mod editing;
 mod search;
 
-use crate::{backend::Backend, failure::Failure, middleware::CallContext, rpc::Routes, wire::required};
+use crate::{
+    backend::Backend,
+    call::{Call, ReadCall},
+    failure::{Failure, Result},
+    rpc::Routes,
+    wire::required,
+};
 use jiff::civil::Date;
 use okno_application::Form;
 use okno_domain::{
@@ -22,18 +28,8 @@ use std::sync::Arc;
 const PAGE: (u32, u32) = (50, 200);
 
 impl Backend {
-    /// Fails unless the caller is an administrator or a service editor, and records the denial.
-    pub(crate) fn expect_service_editor(&self, context: &CallContext) -> Result<(), Failure> {
-        let caller = context.caller();
-        if access::edits_services(caller.kind.name(), &caller.id, &self.query.world().directory) {
-            return Ok(());
-        }
-        self.record_denial(context, ACCESS_DENIED.code);
-        Err(Failure::Refused(refuse(ACCESS_DENIED)))
-    }
-
     /// Returns the application form of a service's edition. It has no fields if the edition has no form.
-    pub(crate) fn service_form(&self, service: &Service) -> Result<Form, Failure> {
+    pub(crate) fn service_form(&self, service: &Service) -> Result<Form> {
         Form::parse(&self.service_form_json(service)?).map_err(|problems| {
             tracing::error!(service = service.code, ?problems, "a stored application form is invalid");
             Failure::Internal { detail: "the application form cannot be read".into() }
@@ -41,7 +37,7 @@ impl Backend {
     }
 
     /// Returns the application form as it is stored, or an empty text if the edition has none.
-    fn service_form_json(&self, service: &Service) -> Result<String, Failure> {
+    fn service_form_json(&self, service: &Service) -> Result<String> {
         let Some(body) = &service.details.form else { return Ok(String::new()) };
         let read = self.query.snapshot().and_then(|snapshot| snapshot.body(body));
         let bytes = read.map_err(|error| self.storage_failure(error))?;
@@ -55,15 +51,21 @@ impl Backend {
     pub(crate) fn catalogue_day(&self) -> Date {
         region_day(&self.query.world().directory, self.wall_ms())
     }
+}
 
-    pub(crate) async fn catalogue_at(
-        &self,
-        context: &CallContext,
-        read: Option<&v1::ReadOptions>,
-    ) -> Result<(Option<v1::ReadMeta>, Arc<Catalogue>), Failure> {
-        self.read_barrier(context, read).await?;
-        let meta = self.read_meta();
-        Ok((meta, self.query.world().catalogue.clone()))
+impl Call {
+    /// Fails unless the caller is an administrator or a service editor, and records the denial.
+    pub(crate) fn expect_service_editor(&self) -> Result<()> {
+        let caller = self.caller();
+        if access::edits_services(caller.kind.name(), &caller.id, &self.query.world().directory) {
+            return Ok(());
+        }
+        self.record_denial(ACCESS_DENIED.code);
+        Err(Failure::Refused(refuse(ACCESS_DENIED)))
+    }
+
+    pub(crate) fn catalogue_with_meta(&self) -> (Option<v1::ReadMeta>, Arc<Catalogue>) {
+        (self.read_meta(), self.query.world().catalogue.clone())
     }
 }
 
@@ -85,26 +87,23 @@ fn unknown_edition() -> Failure {
     Failure::not_found("У услуги нет такой редакции", "the service has no such edition", SERVICE_UNKNOWN.code)
 }
 
-async fn get_service(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::GetServiceRequest,
-) -> Result<v1::GetServiceResponse, Failure> {
+async fn get_service(call: ReadCall, message: v1::GetServiceRequest) -> Result<v1::GetServiceResponse> {
     let code = typed::code(required("code", &message.code)?);
-    let (meta, catalogue) = backend.catalogue_at(&context, message.read.as_ref()).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, catalogue) = call.catalogue_with_meta();
     let latest = catalogue.service(&code).ok_or_else(|| unknown_service(&catalogue, &code))?;
     let service = match message.edition {
         Some(edition) => catalogue.edition(&code, edition).ok_or_else(unknown_edition)?,
         // A service that has not begun yet has only its pending edition.
-        None => catalogue.service_on(&code, backend.catalogue_day()).unwrap_or(latest),
+        None => catalogue.service_on(&code, call.catalogue_day()).unwrap_or(latest),
     };
     let (form_json, editions) = if message.with_form {
-        (backend.service_form_json(service)?, catalogue.editions(&code).map(convert::edition).collect())
+        (call.service_form_json(service)?, catalogue.editions(&code).map(convert::edition).collect())
     } else {
         (String::new(), Vec::new())
     };
     let form = (message.with_schema && service.details.form.is_some())
-        .then(|| backend.service_form(service))
+        .then(|| call.service_form(service))
         .transpose()?;
     Ok(v1::GetServiceResponse {
         schema_json: form
@@ -122,22 +121,18 @@ async fn get_service(
     })
 }
 
-async fn list_services(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::ListServicesRequest,
-) -> Result<v1::ListServicesResponse, Failure> {
-    let page = backend.page(&context, message.page_size, PAGE, b"", &message.page_token)?;
-    let (meta, catalogue) = backend.catalogue_at(&context, message.read.as_ref()).await?;
-    let in_force = catalogue.services_on(backend.catalogue_day());
-    let (found, next_page_token) =
-        backend.page_by_text(&context, &page, b"", in_force, |service| &service.code);
+async fn list_services(call: ReadCall, message: v1::ListServicesRequest) -> Result<v1::ListServicesResponse> {
+    let page = call.page(message.page_size, PAGE, b"", &message.page_token)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, catalogue) = call.catalogue_with_meta();
+    let in_force = catalogue.services_on(call.catalogue_day());
+    let (found, next_page_token) = call.page_by_text(&page, b"", in_force, |service| &service.code);
     Ok(v1::ListServicesResponse {
         meta,
         services: found
             .into_iter()
             .map(|service| v1::Service {
-                active: catalogue.takes_cases(service, backend.catalogue_day()),
+                active: catalogue.takes_cases(service, call.catalogue_day()),
                 ..convert::service(service, &catalogue)
             })
             .collect(),
@@ -147,12 +142,12 @@ async fn list_services(
 }
 
 async fn list_service_summaries(
-    backend: Arc<Backend>,
-    context: CallContext,
+    call: ReadCall,
     message: v1::ListServiceSummariesRequest,
-) -> Result<v1::ListServiceSummariesResponse, Failure> {
-    let (meta, catalogue) = backend.catalogue_at(&context, message.read.as_ref()).await?;
-    let today = backend.catalogue_day();
+) -> Result<v1::ListServiceSummariesResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, catalogue) = call.catalogue_with_meta();
+    let today = call.catalogue_day();
     // The list also changes when an edition takes effect. The time tells apart equal versions after a restore.
     let tag = format!("{}-{}-{today}", catalogue.version(), catalogue.loaded().0);
     let all = || catalogue.services().map(|latest| convert::summary(latest, &catalogue, today)).collect();
@@ -165,27 +160,24 @@ async fn list_service_summaries(
 }
 
 async fn list_authorities(
-    backend: Arc<Backend>,
-    context: CallContext,
+    call: ReadCall,
     message: v1::ListAuthoritiesRequest,
-) -> Result<v1::ListAuthoritiesResponse, Failure> {
-    let (meta, catalogue) = backend.catalogue_at(&context, message.read.as_ref()).await?;
+) -> Result<v1::ListAuthoritiesResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, catalogue) = call.catalogue_with_meta();
     Ok(v1::ListAuthoritiesResponse {
         meta,
         authorities: catalogue.authorities().map(convert::authority).collect(),
     })
 }
 
-async fn get_calendar(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::GetCalendarRequest,
-) -> Result<v1::GetCalendarResponse, Failure> {
+async fn get_calendar(call: ReadCall, message: v1::GetCalendarRequest) -> Result<v1::GetCalendarResponse> {
     let year =
         i16::try_from(message.year).ok().filter(|year| (1900..=2200).contains(year)).ok_or_else(|| {
             Failure::field("year", "ожидается год от 1900 до 2200", "expected a year from 1900 to 2200")
         })?;
-    let (meta, catalogue) = backend.catalogue_at(&context, message.read.as_ref()).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, catalogue) = call.catalogue_with_meta();
     let calendar = catalogue.calendar(year, &message.region).ok_or_else(|| {
         Failure::not_found(
             "Производственный календарь этого года не загружен",

@@ -5,7 +5,10 @@
 //! Any node accepts the call. A follower forwards it to the leader on the caller's behalf and relays the
 //! result. The leader checks the caller's kind again and never forwards a change.
 
-use crate::{failure::Failure, middleware::CallContext, node_backend::NodeBackend};
+use crate::{
+    call::NodeWrite,
+    failure::{Failure, Result},
+};
 use bytes::Bytes;
 use okno_cluster::{
     ChangeError, ClusterHandle, ForwardError, MembersChanged, NodeId, QuorumPlan,
@@ -69,33 +72,28 @@ enum ChangeResponse {
 }
 
 /// Validates and normalizes a peer address that a user typed, so that an invalid one is refused locally.
-pub fn address(text: &str) -> Result<String, Failure> {
+pub fn address(text: &str) -> Result<String> {
     let checked = Address::for_others(text);
     checked.map(String::from).map_err(|error| failure(ChangeError::Address(error)))
 }
 
 /// Performs one membership change, or only reports its effect if `dry_run` is set. A follower forwards it to
 /// the leader.
-pub async fn change(
-    backend: &std::sync::Arc<NodeBackend>,
-    context: &CallContext,
-    change: MemberChange,
-    dry_run: bool,
-) -> Result<v1::MemberChange, Failure> {
-    crate::blobs::members::check(backend, context, &change).await?;
-    let caller = context.caller();
+pub async fn change(call: &NodeWrite, change: MemberChange, dry_run: bool) -> Result<v1::MemberChange> {
+    crate::blobs::members::check(call, &change).await?;
+    let caller = call.caller();
     let by = Principal { kind: caller.kind.name().to_owned(), id: caller.id.to_string() };
-    match backend.cluster.role().role {
+    match call.node.cluster.role().role {
         Role::Follower { leader: Some(leader) } => {
             // Below the feature level that introduced address moves, the leader's binary may be unable to
             // decode one, so refuse it here.
-            let (level, needs) = (backend.cluster.status().level, change.level());
+            let (level, needs) = (call.node.cluster.status().level, change.level());
             if matches!(change, MemberChange::Move { .. }) && level < needs {
                 return Err(failure(ChangeError::LevelLow { level, needs }));
             }
             let request = ChangeRequest { by, step: step(change), dry_run };
             let payload = encode(&request)?;
-            match backend.cluster.forward(leader, payload, context.deadline).await {
+            match call.node.cluster.forward(leader, payload, call.context.deadline).await {
                 Ok(response) => decode_response(&response),
                 Err(ForwardError::NotSent) => Err(Failure::not_applied(
                     "NO_LEADER",
@@ -105,7 +103,7 @@ pub async fn change(
                 Err(ForwardError::Unknown) => Err(Failure::Unknown { reason: "OUTCOME_UNKNOWN".into() }),
             }
         }
-        _ => execute(&backend.cluster, &by, change, dry_run).await,
+        _ => execute(&call.node.cluster, &by, change, dry_run).await,
     }
 }
 
@@ -125,13 +123,13 @@ pub async fn execute_forwarded(cluster: &ClusterHandle, from: NodeId, payload: &
     codec::encode_wire(&to_response(outcome)).unwrap_or_default()
 }
 
-fn encode(request: &ChangeRequest) -> Result<Bytes, Failure> {
+fn encode(request: &ChangeRequest) -> Result<Bytes> {
     let body = codec::encode_wire(request);
     let body = body.ok_or_else(|| Failure::field("address", "слишком длинный", "it is too long"))?;
     Ok([&[WIRE_FORM_MEMBERS], body.as_ref()].concat().into())
 }
 
-fn to_response(outcome: Result<v1::MemberChange, Failure>) -> ChangeResponse {
+fn to_response(outcome: Result<v1::MemberChange>) -> ChangeResponse {
     match outcome {
         Ok(changed) => ChangeResponse::Changed(changed.encode_to_vec()),
         Err(Failure::Refused(refusal)) => ChangeResponse::Refused(refusal),
@@ -140,7 +138,7 @@ fn to_response(outcome: Result<v1::MemberChange, Failure>) -> ChangeResponse {
     }
 }
 
-fn decode_response(response: &[u8]) -> Result<v1::MemberChange, Failure> {
+fn decode_response(response: &[u8]) -> Result<v1::MemberChange> {
     let unknown = || Failure::Unknown { reason: "OUTCOME_UNKNOWN".into() };
     match codec::decode_wire::<ChangeResponse>(response).map_err(|_| unknown())? {
         ChangeResponse::Changed(changed) => v1::MemberChange::decode(&*changed).map_err(|_| unknown()),
@@ -191,7 +189,7 @@ async fn execute(
     by: &Principal,
     change: MemberChange,
     dry_run: bool,
-) -> Result<v1::MemberChange, Failure> {
+) -> Result<v1::MemberChange> {
     let served_by = cluster.status().node_id;
     // Only the leader's view is current enough to report that the change has already been made.
     if cluster.role().leading_term().is_some() && is_applied(cluster, &change) {

@@ -7,10 +7,9 @@ pub mod notices;
 use self::leader_transfers::LeaderTransfers;
 use super::history::describe_system;
 use crate::{
-    backend::WriteRequest,
-    failure::{Failure, Language},
+    call::{NodeCall, NodeRead, NodeWrite},
+    failure::{Failure, Language, Result},
     journal_stream::stopping,
-    middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
     wire::{actor, required, timestamp},
@@ -107,7 +106,7 @@ fn status_response(
     }
 }
 
-fn entity_from(entity: Option<v1::EntityRef>) -> Result<(v1::EntityRef, EntityKey), Failure> {
+fn entity_from(entity: Option<v1::EntityRef>) -> Result<(v1::EntityRef, EntityKey)> {
     let entity = entity.unwrap_or_default();
     required("entity.kind", &entity.kind)?;
     required("entity.id", &entity.id)?;
@@ -137,14 +136,10 @@ pub fn routes(routes: &mut Routes) {
     routes.online().with(Arc::<LeaderTransfers>::default()).write(transfer_leader);
 }
 
-async fn get_status(
-    backend: Arc<NodeBackend>,
-    _: CallContext,
-    _: v1::GetStatusRequest,
-) -> Result<v1::GetStatusResponse, Failure> {
+async fn get_status(call: NodeCall, _: v1::GetStatusRequest) -> Result<v1::GetStatusResponse> {
     let mut response =
-        status_response(&backend.cluster.status(), backend.started_at, backend.cluster.snapshot_progress());
-    let own = backend.cluster.alarms().into_iter().filter(|member| member.node == response.node_id);
+        status_response(&call.node.cluster.status(), call.started_at, call.node.cluster.snapshot_progress());
+    let own = call.node.cluster.alarms().into_iter().filter(|member| member.node == response.node_id);
     let forked = own.flat_map(|member| member.alarms).find(|alarm| alarm.kind == kinds::HISTORY_FORKED);
     if let Some(alarm) = forked.filter(|_| response.phase() == v1::NodePhase::Serving) {
         response.set_phase(v1::NodePhase::Quarantined);
@@ -153,49 +148,39 @@ async fn get_status(
     Ok(response)
 }
 
-async fn list_members(
-    backend: Arc<NodeBackend>,
-    _: CallContext,
-    _: v1::ListMembersRequest,
-) -> Result<v1::ListMembersResponse, Failure> {
-    let status = backend.cluster.status();
+async fn list_members(call: NodeCall, _: v1::ListMembersRequest) -> Result<v1::ListMembersResponse> {
+    let status = call.node.cluster.status();
     let members = status.members.iter().map(|one| member(&status, one)).collect();
-    Ok(v1::ListMembersResponse { members, served_by: backend.node_id })
+    Ok(v1::ListMembersResponse { members, served_by: call.node_id })
 }
 
 async fn transfer_leader(
-    (backend, transfers): (Arc<NodeBackend>, Arc<LeaderTransfers>),
-    _: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
+    transfers: Arc<LeaderTransfers>,
     message: v1::TransferLeaderRequest,
-) -> Result<v1::TransferLeaderResponse, Failure> {
-    check_request_id(request.request_id).map_err(Failure::Refused)?;
+) -> Result<v1::TransferLeaderResponse> {
+    check_request_id(call.request.request_id).map_err(Failure::Refused)?;
     let to = Some(message.to).filter(|to| *to != 0);
-    let leads = matches!(backend.cluster.role().role, Role::Leader { .. });
-    let leader = match transfers.lookup(&request)? {
+    let leads = matches!(call.node.cluster.role().role, Role::Leader { .. });
+    let leader = match transfers.lookup(&call.request)? {
         Some(leader) => leader,
         // The target node is already the leader, usually because this is a retry of a transfer that another
         // node performed.
-        None if leads && to == Some(backend.node_id) => backend.node_id,
+        None if leads && to == Some(call.node_id) => call.node_id,
         None => {
-            let leader = backend.cluster.transfer_leader(to).await.map_err(transfer_failure)?;
-            transfers.record(request, leader);
+            let leader = call.node.cluster.transfer_leader(to).await.map_err(transfer_failure)?;
+            transfers.record(call.request.clone(), leader);
             tracing::info!(leader, "leadership was handed over by an operator");
             leader
         }
     };
-    let term = backend.cluster.status().term;
-    Ok(v1::TransferLeaderResponse { leader, term, served_by: backend.node_id })
+    let term = call.node.cluster.status().term;
+    Ok(v1::TransferLeaderResponse { leader, term, served_by: call.node_id })
 }
 
-async fn add_member(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::AddMemberRequest,
-) -> Result<v1::AddMemberResponse, Failure> {
-    check_request_id(request.request_id).map_err(Failure::Refused)?;
-    if backend.is_rehearsal {
+async fn add_member(call: NodeWrite, message: v1::AddMemberRequest) -> Result<v1::AddMemberResponse> {
+    check_request_id(call.request.request_id).map_err(Failure::Refused)?;
+    if call.node.is_rehearsal {
         return Err(Failure::field(
             "node_id",
             "в пробный кластер нельзя добавить узел: он не знал бы, что это проба",
@@ -205,60 +190,47 @@ async fn add_member(
     let v1::AddMemberRequest { node_id, address, dry_run, .. } = message;
     let peer_address = members::address(&address)?;
     let change = MemberChange::AddLearner { node_id, peer_address, incarnation: None };
-    let change = Some(members::change(&backend, &context, change, dry_run).await?);
+    let change = Some(members::change(&call, change, dry_run).await?);
     Ok(v1::AddMemberResponse { change })
 }
 
-async fn move_member(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::MoveMemberRequest,
-) -> Result<v1::MoveMemberResponse, Failure> {
-    check_request_id(request.request_id).map_err(Failure::Refused)?;
+async fn move_member(call: NodeWrite, message: v1::MoveMemberRequest) -> Result<v1::MoveMemberResponse> {
+    check_request_id(call.request.request_id).map_err(Failure::Refused)?;
     let addresses = [(message.node_id, members::address(&message.address)?)].into();
     let change = MemberChange::Move { addresses, term: 0 };
-    let change = Some(members::change(&backend, &context, change, message.dry_run).await?);
+    let change = Some(members::change(&call, change, message.dry_run).await?);
     Ok(v1::MoveMemberResponse { change })
 }
 
 async fn promote_member(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::PromoteMemberRequest,
-) -> Result<v1::PromoteMemberResponse, Failure> {
-    check_request_id(request.request_id).map_err(Failure::Refused)?;
+) -> Result<v1::PromoteMemberResponse> {
+    check_request_id(call.request.request_id).map_err(Failure::Refused)?;
     let change = MemberChange::Promote { node_id: message.node_id };
-    let change = Some(members::change(&backend, &context, change, message.dry_run).await?);
+    let change = Some(members::change(&call, change, message.dry_run).await?);
     Ok(v1::PromoteMemberResponse { change })
 }
 
 async fn remove_member(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::RemoveMemberRequest,
-) -> Result<v1::RemoveMemberResponse, Failure> {
-    check_request_id(request.request_id).map_err(Failure::Refused)?;
+) -> Result<v1::RemoveMemberResponse> {
+    check_request_id(call.request.request_id).map_err(Failure::Refused)?;
     let change = MemberChange::Remove { node_id: message.node_id };
-    let change = Some(members::change(&backend, &context, change, message.dry_run).await?);
+    let change = Some(members::change(&call, change, message.dry_run).await?);
     Ok(v1::RemoveMemberResponse { change })
 }
 
-async fn show_entity(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::ShowEntityRequest,
-) -> Result<v1::ShowEntityResponse, Failure> {
+async fn show_entity(call: NodeRead, message: v1::ShowEntityRequest) -> Result<v1::ShowEntityResponse> {
     let (entity, key) = entity_from(message.entity)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
     // The method's rule admits only auditors and administrators, who may see every entity.
-    context.audit.access_granted();
-    backend.record_read(&context, key.as_str())?;
-    let info = backend.query.entity_info(&key).map_err(|error| backend.storage_failure(error))?;
+    call.context.audit.access_granted();
+    call.record_read(key.as_str())?;
+    let info = call.query.entity_info(&key).map_err(|error| call.storage_failure(error))?;
     let parts =
-        match backend.cluster.state().view().entity(&key).map_err(|error| backend.storage_failure(error))? {
+        match call.node.cluster.state().view().entity(&key).map_err(|error| call.storage_failure(error))? {
             Some(stored) => {
                 stored.parts.iter().map(|(name, _)| String::from_utf8_lossy(name).into_owned()).collect()
             }
@@ -266,7 +238,7 @@ async fn show_entity(
         };
     let (head, head_index) = info.head.unwrap_or_default();
     Ok(v1::ShowEntityResponse {
-        meta: backend.read_meta_at(info.applied_index),
+        meta: call.read_meta_at(info.applied_index),
         entity: Some(entity),
         exists: info.head.is_some(),
         head_term: head.term,
@@ -285,43 +257,31 @@ async fn show_entity(
 }
 
 async fn release_entity(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::ReleaseEntityRequest,
-) -> Result<v1::ReleaseEntityResponse, Failure> {
+) -> Result<v1::ReleaseEntityResponse> {
     let (_, entity) = entity_from(message.entity)?;
-    let meta = backend.system(&context, request, SystemOp::Release { entity }).await?;
+    let meta = call.system(SystemOp::Release { entity }).await?;
     Ok(v1::ReleaseEntityResponse { meta })
 }
 
-async fn place_marker(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    _: v1::PlaceMarkerRequest,
-) -> Result<v1::PlaceMarkerResponse, Failure> {
-    let meta = backend.system(&context, request, SystemOp::Marker).await?;
+async fn place_marker(call: NodeWrite, _: v1::PlaceMarkerRequest) -> Result<v1::PlaceMarkerResponse> {
+    let meta = call.system(SystemOp::Marker).await?;
     let marker_index = meta.as_ref().map(|meta| meta.applied_index).unwrap_or_default();
     Ok(v1::PlaceMarkerResponse { meta, marker_index })
 }
 
-async fn raise_level(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::RaiseLevelRequest,
-) -> Result<v1::RaiseLevelResponse, Failure> {
-    check_request_id(request.request_id).map_err(Failure::Refused)?;
+async fn raise_level(call: NodeWrite, message: v1::RaiseLevelRequest) -> Result<v1::RaiseLevelResponse> {
+    check_request_id(call.request.request_id).map_err(Failure::Refused)?;
     // Only the leader may raise the level, because only it is sure to know which level every member supports,
     // and only it would write in the new format.
-    if !matches!(backend.cluster.role().role, Role::Leader { .. }) {
+    if !matches!(call.node.cluster.role().role, Role::Leader { .. }) {
         let pause = Duration::from_millis(200);
         return Err(Failure::not_applied("NOT_LEADER", pause, "only the leader raises the level"));
     }
-    let (from, known) = (backend.platform.level(), okno_cluster::level::known());
+    let (from, known) = (call.platform.level(), okno_cluster::level::known());
     let to = if message.to == 0 { known } else { message.to };
-    let unsupported = backend.cluster.below_level(to);
+    let unsupported = call.node.cluster.below_level(to);
     if !unsupported.is_empty() {
         let who = unsupported.iter().map(|(node, level)| match level {
             Some(level) if *level < to => format!("node {node}: level {level}"),
@@ -331,7 +291,7 @@ async fn raise_level(
         return Err(Failure::Refused(refusal));
     }
     // An office server that cannot read the cluster's data formats could not work offline.
-    let offices = backend.blocking_read(|| backend.query.snapshot()?.office_syncs())?;
+    let offices = call.blocking_read(|| call.query.snapshot()?.office_syncs())?;
     let outdated = offices.iter().filter_map(|sync| {
         let known_level = sync
             .in_charge()
@@ -343,7 +303,7 @@ async fn raise_level(
     if to > from && !outdated.is_empty() {
         return Err(Failure::Refused(level_unsupported(to, &outdated.join(", "))));
     }
-    let status = backend.cluster.status();
+    let status = call.node.cluster.status();
     let members = status.members.iter().map(|member| v1::MemberLevel {
         node_id: member.id,
         level: member.feature_level.unwrap_or_default(),
@@ -353,19 +313,15 @@ async fn raise_level(
     let meta = if message.dry_run || to <= from {
         None
     } else {
-        let meta = backend.system(&context, request, SystemOp::Level { level: to }).await?;
+        let meta = call.system(SystemOp::Level { level: to }).await?;
         tracing::info!(from, to, "the feature level was raised by an operator");
         meta
     };
     Ok(v1::RaiseLevelResponse { meta, from, to, members })
 }
 
-async fn get_digests(
-    backend: Arc<NodeBackend>,
-    _: CallContext,
-    _: v1::GetDigestsRequest,
-) -> Result<v1::GetDigestsResponse, Failure> {
-    let members = backend.cluster.digest_report().into_iter().map(|member| {
+async fn get_digests(call: NodeCall, _: v1::GetDigestsRequest) -> Result<v1::GetDigestsResponse> {
+    let members = call.node.cluster.digest_report().into_iter().map(|member| {
         let (chain_index, chain) = member.chains.last().copied().unwrap_or_default();
         v1::MemberDigest {
             node_id: member.node,
@@ -375,45 +331,44 @@ async fn get_digests(
             digest: member.digest.map(|(_, digest)| hex::encode(digest)).unwrap_or_default(),
         }
     });
-    Ok(v1::GetDigestsResponse { served_by: backend.node_id, members: members.collect() })
+    Ok(v1::GetDigestsResponse { served_by: call.node_id, members: members.collect() })
 }
 
 async fn list_system_events(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::ListSystemEventsRequest,
-) -> Result<v1::ListSystemEventsResponse, Failure> {
-    let page = backend.page(&context, message.page_size, EVENTS_PAGE, b"", &message.page_token)?;
+) -> Result<v1::ListSystemEventsResponse> {
+    let page = call.page(message.page_size, EVENTS_PAGE, b"", &message.page_token)?;
     let before = match page.after {
         None => u64::MAX,
         Some(position) => u64::from_be_bytes(position.try_into().map_err(|_| Failure::page_token_stale())?),
     };
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let meta = backend.read_meta();
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let meta = call.read_meta();
     // Reads one more than the page holds, to know whether there is another page.
-    let mut found = backend.blocking_read(|| backend.query.system_history(before, page.size + 1))?;
+    let mut found = call.blocking_read(|| call.query.system_history(before, page.size + 1))?;
     let more = found.len() > page.size;
     found.truncate(page.size);
     let next_page_token = match found.last() {
-        Some(last) if more => backend.next_page(&context, b"", &last.index.to_be_bytes()),
+        Some(last) if more => call.next_page(b"", &last.index.to_be_bytes()),
         _ => String::new(),
     };
-    let events = found.iter().flat_map(|entry| system_events(entry, context.language)).collect();
+    let events = found.iter().flat_map(|entry| system_events(entry, call.context.language)).collect();
     Ok(v1::ListSystemEventsResponse { meta, events, next_page_token })
 }
 
 async fn watch_notices(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeCall,
     _: v1::WatchNoticesRequest,
-) -> Result<Pin<Box<dyn Stream<Item = Result<v1::WatchNoticesResponse, Status>> + Send>>, Failure> {
-    let permit = backend.take_watch(&context)?;
+) -> Result<Pin<Box<dyn Stream<Item = Result<v1::WatchNoticesResponse, Status>> + Send>>> {
+    let permit = call.take_watch()?;
     let (sender, received) = mpsc::channel(QUEUE_MAX);
     tokio::spawn(async move {
         let _permit = permit;
-        if let Some(failure) = send_notices(&backend, &sender).await {
+        if let Some(failure) = send_notices(&call.node, &sender).await {
             // The client may already have disconnected.
-            let _ = sender.send_timeout(Err(failure.status(context.language)), Duration::from_secs(1)).await;
+            let _ =
+                sender.send_timeout(Err(failure.status(call.context.language)), Duration::from_secs(1)).await;
         }
     });
     Ok(Box::pin(ReceiverStream::new(received)))

@@ -2,11 +2,9 @@
 
 use super::{complaint_ref, convert};
 use crate::{
-    backend::WriteRequest,
-    failure::Failure,
+    call::NodeWrite,
+    failure::{Failure, Result},
     features::scans::at_most,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     wire::{date_opt, file_id},
 };
 use okno_domain::{
@@ -14,17 +12,14 @@ use okno_domain::{
     typed,
 };
 use okno_proto::v1;
-use std::sync::Arc;
 
 pub(super) async fn correct(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::CorrectComplaintRequest,
-) -> Result<v1::CorrectComplaintResponse, Failure> {
+) -> Result<v1::CorrectComplaintResponse> {
     let target = complaint_ref(&message.complaint_id)?;
-    backend.read_barrier(&context, None).await?;
-    let complaint = backend.readable_complaint(&context, &target)?.value;
+    call.read_barrier(None).await?;
+    let complaint = call.readable_complaint(&target)?.value;
     let Recorded { lodged: old, on, .. } = complaint.recorded().map_err(Failure::Refused)?.clone();
     let trimmed = |text: &str| text.trim().to_owned();
     let lodged = Lodged {
@@ -35,7 +30,7 @@ pub(super) async fn correct(
         against: message.against.as_deref().map_or(old.against, typed::line),
         text: message.text.as_deref().map_or(old.text, trimmed),
         case: match &message.case {
-            Some(case) => backend.resolve_case(&context, case).await?,
+            Some(case) => call.resolve_case(case).await?,
             None => old.case,
         },
         respondent: convert::respondent_from(message.respondent)?.or(old.respondent),
@@ -48,59 +43,51 @@ pub(super) async fn correct(
             .unwrap_or(complaint.corrections().last().map_or(0, |last| last.number)),
         reason: typed::line(&message.reason),
     };
-    let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
+    let ((), meta) = call.command_to::<Complaint>(target, command).await?;
     Ok(v1::CorrectComplaintResponse { meta })
 }
 
 pub(super) async fn revoke(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::RevokeComplaintDecisionRequest,
-) -> Result<v1::RevokeComplaintDecisionResponse, Failure> {
+) -> Result<v1::RevokeComplaintDecisionResponse> {
     let target = complaint_ref(&message.complaint_id)?;
     let command = Command::Revoke { reason: typed::line(&message.reason) };
-    let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
+    let ((), meta) = call.command_to::<Complaint>(target, command).await?;
     Ok(v1::RevokeComplaintDecisionResponse { meta })
 }
 
 pub(super) async fn attach(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::AttachComplaintFilesRequest,
-) -> Result<v1::AttachComplaintFilesResponse, Failure> {
+) -> Result<v1::AttachComplaintFilesResponse> {
     let target = complaint_ref(&message.complaint_id)?;
     at_most("files", message.files.len(), ATTACHMENTS_MAX)?;
-    let command = Command::Attach(backend.resolve_files(&context, &message.files).await?);
-    let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
+    let command = Command::Attach(call.resolve_files(&message.files).await?);
+    let ((), meta) = call.command_to::<Complaint>(target, command).await?;
     Ok(v1::AttachComplaintFilesResponse { meta })
 }
 
 pub(super) async fn remove_file(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::RemoveComplaintFileRequest,
-) -> Result<v1::RemoveComplaintFileResponse, Failure> {
+) -> Result<v1::RemoveComplaintFileResponse> {
     let target = complaint_ref(&message.complaint_id)?;
     let command =
         Command::RemoveFile { file: file_id("file", &message.file)?, reason: typed::line(&message.reason) };
-    let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
+    let ((), meta) = call.command_to::<Complaint>(target, command).await?;
     Ok(v1::RemoveComplaintFileResponse { meta })
 }
 
 pub(super) async fn record_sent(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::RecordComplaintAnswerSentRequest,
-) -> Result<v1::RecordComplaintAnswerSentResponse, Failure> {
+) -> Result<v1::RecordComplaintAnswerSentResponse> {
     let target = complaint_ref(&message.complaint_id)?;
     let command = Command::RecordSent {
         means: typed::line(&message.means),
         on: date_opt("sent_on", &message.sent_on)?,
     };
-    let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
+    let ((), meta) = call.command_to::<Complaint>(target, command).await?;
     Ok(v1::RecordComplaintAnswerSentResponse { meta })
 }

@@ -5,11 +5,10 @@ pub(crate) mod convert;
 mod sheet;
 
 use crate::{
-    backend::{Backend, WriteRequest},
-    failure::Failure,
+    backend::Backend,
+    call::{Call, NodeRead, NodeWrite},
+    failure::{Failure, Result},
     lookup::{case_ref, case_unknown},
-    middleware::CallContext,
-    node_backend::NodeBackend,
     paging::{cursor_bytes, cursor_from},
     rpc::Routes,
     wire::{date_opt, required},
@@ -30,7 +29,7 @@ use okno_runtime::{
     CaseFilter,
     query::{Read, registers},
 };
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
 
 const PAGE: (u32, u32) = (50, 200);
 /// The maximum number of complaints that one call counts. This takes about a second, and is far more than an
@@ -38,13 +37,13 @@ const PAGE: (u32, u32) = (50, 200);
 const COUNT_MAX: u32 = 20_000;
 const COUNT_BATCH: usize = 200;
 
-fn complaint_ref(id: &str) -> Result<EntityRef, Failure> {
+fn complaint_ref(id: &str) -> Result<EntityRef> {
     let invalid =
         |_| Failure::field("complaint_id", "ожидается UUID жалобы", "expected the complaint's UUID");
     Ok(EntityRef { kind: Kind::Complaint, id: case_ref(id).map_err(invalid)?.id })
 }
 
-fn period(from: &str, to: &str) -> Result<(Date, Date), Failure> {
+fn period(from: &str, to: &str) -> Result<(Date, Date)> {
     let (from, to) = (date_opt("from", from)?.unwrap_or(Date::MIN), date_opt("to", to)?.unwrap_or(Date::MAX));
     if to < from {
         return Err(Failure::field("to", "не раньше from", "expected no earlier than from"));
@@ -57,17 +56,19 @@ impl Backend {
         let world = self.query.world();
         complaint.deadline_status(&world.catalogue, &world.directory, self.wall_ms())
     }
+}
 
-    fn is_against_caller(&self, context: &CallContext, complaint: &Complaint) -> bool {
-        let caller = context.caller();
+impl Call {
+    fn is_against_caller(&self, complaint: &Complaint) -> bool {
+        let caller = self.caller();
         caller.kind == identity::Kind::Operator
             && complaint.is_against(&caller.id, &self.query.world().directory)
     }
 
     /// Returns false if the caller has no need of the complainant's contacts. An officer needs them only to forward a
     /// complaint, and knows those that they entered.
-    fn sees_contact(&self, context: &CallContext, complaint: &Complaint) -> bool {
-        let (caller, world) = (context.caller(), self.query.world());
+    fn sees_contact(&self, complaint: &Complaint) -> bool {
+        let (caller, world) = (self.caller(), self.query.world());
         let person = world.directory.person(&caller.id).filter(|_| caller.kind == identity::Kind::Operator);
         let recorder = complaint.head().recorded.as_ref().map(|recorded| &recorded.by.id);
         let is_bystander =
@@ -75,56 +76,47 @@ impl Backend {
         !is_bystander || complaint.recipient(&world.directory).is_some() || !world.directory.is_strict()
     }
 
-    fn complaint_for(&self, context: &CallContext, id: &str, complaint: &Complaint) -> v1::Complaint {
+    fn complaint_for(&self, id: &str, complaint: &Complaint) -> v1::Complaint {
         let mut shown = convert::complaint(id, complaint, &self.query.world(), self.wall_ms());
-        if !self.sees_contact(context, complaint) {
+        if !self.sees_contact(complaint) {
             shown.contact.clear();
         }
         shown
     }
 
     /// Loads a complaint that the caller may read. A handler that returns its content must record the read.
-    fn readable_complaint(
-        &self,
-        context: &CallContext,
-        target: &EntityRef,
-    ) -> Result<Read<Complaint>, Failure> {
+    fn readable_complaint(&self, target: &EntityRef) -> Result<Read<Complaint>> {
         let found = self.blocking_read(|| self.query.snapshot()?.entity::<Complaint>(&target.id))?;
         let found = found.ok_or_else(|| Failure::Refused(refuse(COMPLAINT_UNKNOWN)))?;
-        self.own_office(context, &found.value.recorded().map_err(Failure::Refused)?.lodged.office)?;
-        if self.is_against_caller(context, &found.value) {
-            self.record_denial(context, COMPLAINT_AGAINST_CALLER.code);
+        self.own_office(&found.value.recorded().map_err(Failure::Refused)?.lodged.office)?;
+        if self.is_against_caller(&found.value) {
+            self.record_denial(COMPLAINT_AGAINST_CALLER.code);
             return Err(Failure::Refused(refuse(COMPLAINT_AGAINST_CALLER)));
         }
         Ok(found)
     }
 
     /// Checks that the caller may list the complaints of an office, or of all. Returns the office, or `None` for all.
-    fn complaint_office(
-        &self,
-        context: &CallContext,
-        office: &str,
-        all: bool,
-    ) -> Result<Option<String>, Failure> {
+    fn complaint_office(&self, office: &str, all: bool) -> Result<Option<String>> {
         if !all {
-            return self.own_office(context, office).map(Some);
+            return self.own_office(office).map(Some);
         }
-        if !self.scope(context)?.is_all() {
+        if !self.scope()?.is_all() {
             return Err(Failure::Refused(refuse(OFFICE_FOREIGN)));
         }
-        context.audit.access_granted();
+        self.context.audit.access_granted();
         Ok(None)
     }
 
     /// Resolves the case that a complaint refers to, by id or number. People complain where they live, so the
     /// case may belong to another office. The complaint then gets only the case's number, because its id is
     /// reserved for those who may read it.
-    async fn resolve_case(&self, context: &CallContext, text: &str) -> Result<Option<LinkedCase>, Failure> {
+    async fn resolve_case(&self, text: &str) -> Result<Option<LinkedCase>> {
         if text.trim().is_empty() {
             return Ok(None);
         }
-        self.read_barrier(context, None).await?;
-        let scope = self.scope(context)?;
+        self.read_barrier(None).await?;
+        let scope = self.scope()?;
         let case = match (case_ref(text), text.parse::<CaseNumber>()) {
             (Ok(case), _) => self.blocking_read(|| self.query.case(&case.id))?,
             (_, Ok(number)) => self
@@ -183,39 +175,34 @@ pub fn routes(routes: &mut Routes) {
 }
 
 async fn record_complaint(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::RecordComplaintRequest,
-) -> Result<v1::RecordComplaintResponse, Failure> {
+) -> Result<v1::RecordComplaintResponse> {
     let lodged = Lodged {
-        office: backend.resolve_office(required("office", &message.office)?),
+        office: call.resolve_office(required("office", &message.office)?),
         complainant: typed::line(&message.complainant),
         contact: message.contact.trim().to_owned(),
         ground: convert::ground_from(message.ground)?,
         against: typed::line(&message.against),
         text: message.text.trim().to_owned(),
         respondent: convert::respondent_from(message.respondent)?,
-        case: backend.resolve_case(&context, &message.case).await?,
+        case: call.resolve_case(&message.case).await?,
     };
     let on = date_opt("registered_on", &message.registered_on)?;
     // The id derives from the request, like a case id, so that a retry records the same complaint.
-    let id = ids::case_id(&request.principal, ids::derived(request.request_id, 0));
+    let id = ids::case_id(&call.request.principal, ids::derived(call.request.request_id, 0));
     let target = EntityRef { kind: Kind::Complaint, id: id.clone() };
     let command = Command::Record { lodged: Box::new(lodged), on };
-    let ((), mut meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
-    let numbered =
-        backend.wait_for_number::<Complaint>(&context, &id, &mut meta, |one| one.head().number != 0).await;
+    let ((), mut meta) = call.command_to::<Complaint>(target, command).await?;
+    let numbered = call.wait_for_number::<Complaint>(&id, &mut meta, |one| one.head().number != 0).await;
     let number = numbered.map(|complaint| complaint.number()).unwrap_or_default();
     Ok(v1::RecordComplaintResponse { meta, complaint_id: id, number })
 }
 
 async fn end_complaint(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::EndComplaintRequest,
-) -> Result<v1::EndComplaintResponse, Failure> {
+) -> Result<v1::EndComplaintResponse> {
     let target = complaint_ref(&message.complaint_id)?;
     let command = Command::End {
         outcome: convert::outcome_from(&message)?,
@@ -224,74 +211,67 @@ async fn end_complaint(
         on: date_opt("ended_on", &message.ended_on)?,
         remedy_by: date_opt("remedy_by", &message.remedy_by)?,
     };
-    let ((), meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
+    let ((), meta) = call.command_to::<Complaint>(target, command).await?;
     Ok(v1::EndComplaintResponse { meta })
 }
 
-async fn get_complaint(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::GetComplaintRequest,
-) -> Result<v1::GetComplaintResponse, Failure> {
+async fn get_complaint(call: NodeRead, message: v1::GetComplaintRequest) -> Result<v1::GetComplaintResponse> {
     let target = complaint_ref(&message.complaint_id)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let found = backend.readable_complaint(&context, &target)?;
-    backend.record_read(&context, &target.to_string())?;
-    let with_contact = backend.sees_contact(&context, &found.value);
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let found = call.readable_complaint(&target)?;
+    call.record_read(&target.to_string())?;
+    let with_contact = call.sees_contact(&found.value);
     Ok(v1::GetComplaintResponse {
-        meta: backend.read_meta_at(found.applied_index),
-        complaint: Some(backend.complaint_for(&context, &target.id, &found.value)),
+        meta: call.read_meta_at(found.applied_index),
+        complaint: Some(call.complaint_for(&target.id, &found.value)),
         corrections: found.value.corrections().map(|one| convert::correction(one, with_contact)).collect(),
     })
 }
 
 async fn list_complaints(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::ListComplaintsRequest,
-) -> Result<v1::ListComplaintsResponse, Failure> {
+) -> Result<v1::ListComplaintsResponse> {
     let (from, to) = period(&message.from, &message.to)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let office = backend.complaint_office(&context, &message.office, message.all_offices)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let office = call.complaint_office(&message.office, message.all_offices)?;
     let (open_only, pending_only) = (message.open_only, message.pending_only);
     let pending = if pending_only { " pending" } else { "" };
     let filter = format!(
         "complaints office={} days={from}..{to} open={open_only}{pending}",
         office.as_deref().unwrap_or("*")
     );
-    let page = backend.page(&context, message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
+    let page = call.page(message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
     let after = page.after.as_deref().map(cursor_from).transpose()?;
-    backend.record_read(&context, &filter)?;
-    let meta = backend.read_meta();
+    call.record_read(&filter)?;
+    let meta = call.read_meta();
     let which = registers::ComplaintFilter { office: office.as_deref(), from, to, open_only, pending_only };
-    let found =
-        backend.blocking_read(|| backend.query.snapshot()?.complaints(which, after.as_ref(), page.size))?;
+    let found = call.blocking_read(|| call.query.snapshot()?.complaints(which, after.as_ref(), page.size))?;
     if found.items.is_empty()
         && let Some(office) = &office
     {
-        backend.expect_office(&context, office).await?;
+        call.expect_office(office).await?;
     }
-    let shown = found.items.iter().filter(|(_, one)| !backend.is_against_caller(&context, one));
-    let next = found.next.map(|next| backend.next_page(&context, filter.as_bytes(), &cursor_bytes(&next)));
+    let shown = found.items.iter().filter(|(_, one)| !call.is_against_caller(one));
+    let next = found.next.map(|next| call.next_page(filter.as_bytes(), &cursor_bytes(&next)));
     Ok(v1::ListComplaintsResponse {
         meta,
-        complaints: shown.map(|(id, one)| backend.complaint_for(&context, id, one)).collect(),
+        complaints: shown.map(|(id, one)| call.complaint_for(id, one)).collect(),
         next_page_token: next.unwrap_or_default(),
     })
 }
 
 async fn get_complaint_counts(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::GetComplaintCountsRequest,
-) -> Result<v1::GetComplaintCountsResponse, Failure> {
+) -> Result<v1::GetComplaintCountsResponse> {
     let (from, to) = period(&message.from, &message.to)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let office = backend.complaint_office(&context, &message.office, message.all_offices)?;
-    let meta = backend.read_meta();
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let office = call.complaint_office(&message.office, message.all_offices)?;
+    let meta = call.read_meta();
     let (mut all, mut grounds) = (v1::ComplaintCount::default(), BTreeMap::new());
-    backend.blocking_read(|| {
-        let (snapshot, mut after) = (backend.query.snapshot()?, None);
+    call.blocking_read(|| {
+        let (snapshot, mut after) = (call.query.snapshot()?, None);
         let which = registers::ComplaintFilter {
             office: office.as_deref(),
             from,
@@ -306,7 +286,7 @@ async fn get_complaint_counts(
                 let ground = convert::ground(recorded.lodged.ground);
                 let own =
                     grounds.entry(ground).or_insert(v1::ComplaintCount { ground, ..Default::default() });
-                let overdue = backend.deadline_status(complaint).overdue;
+                let overdue = call.deadline_status(complaint).overdue;
                 count(own, complaint, overdue);
                 count(&mut all, complaint, overdue);
             }
@@ -326,7 +306,7 @@ async fn get_complaint_counts(
     if all.registered == 0
         && let Some(office) = &office
     {
-        backend.expect_office(&context, office).await?;
+        call.expect_office(office).await?;
     }
     Ok(v1::GetComplaintCountsResponse { meta, all: Some(all), grounds: grounds.into_values().collect() })
 }

@@ -2,7 +2,10 @@
 
 use super::complaint_ref;
 use crate::{
-    failure::Failure, features::forms::sheets, middleware::CallContext, node_backend::NodeBackend, written,
+    call::NodeRead,
+    failure::{Failure, Result},
+    features::forms::sheets,
+    written,
 };
 use okno_domain::{
     case::Stamp,
@@ -13,7 +16,6 @@ use okno_domain::{
 use okno_proto::v1;
 use okno_runtime::world::World;
 use okno_templates::{Form, complaint as form};
-use std::sync::Arc;
 
 fn filled(complaint: &Complaint, world: &World, now_ms: i64) -> Result<form::Complaint, Refusal> {
     let (catalogue, directory) = (&world.catalogue, &world.directory);
@@ -65,23 +67,21 @@ fn filled(complaint: &Complaint, world: &World, now_ms: i64) -> Result<form::Com
 }
 
 pub(super) async fn render(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::RenderComplaintRequest,
-) -> Result<v1::RenderComplaintResponse, Failure> {
+) -> Result<v1::RenderComplaintResponse> {
     let target = complaint_ref(&message.complaint_id)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let found = backend.readable_complaint(&context, &target)?;
-    backend.record_read(&context, &target.to_string())?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let found = call.readable_complaint(&target)?;
+    call.record_read(&target.to_string())?;
     if message.answer && found.value.head().ended.is_none() {
         return Err(Failure::Refused(refuse(COMPLAINT_OPEN)));
     }
-    let mut data =
-        filled(&found.value, &backend.query.world(), backend.wall_ms()).map_err(Failure::Refused)?;
-    if !backend.sees_contact(&context, &found.value) {
+    let mut data = filled(&found.value, &call.query.world(), call.wall_ms()).map_err(Failure::Refused)?;
+    if !call.sees_contact(&found.value) {
         data.contact.clear();
     }
     let form = if message.answer { Form::ComplaintAnswer } else { Form::ComplaintReceipt };
-    let sheet = backend.render_form(form, "", data).await?.html;
-    Ok(v1::RenderComplaintResponse { meta: backend.read_meta_at(found.applied_index), sheet })
+    let sheet = call.render_form(form, "", data).await?.html;
+    Ok(v1::RenderComplaintResponse { meta: call.read_meta_at(found.applied_index), sheet })
 }

@@ -4,12 +4,12 @@
 use crate::{
     backend::{WriteRequest, unexpected_reply},
     blobs::id_of,
-    failure::Failure,
+    call::NodeCall,
+    failure::{Failure, Result},
     features::channels::{
         self,
         convert::{content, token, truncate_id},
     },
-    middleware::CallContext,
     node_backend::NodeBackend,
 };
 use okno_domain::{
@@ -31,69 +31,10 @@ const POLLING_SLACK: f64 = 1.25;
 const AWAITED_PAGE: usize = 500;
 
 impl NodeBackend {
-    pub(crate) async fn note_messages(
-        &self,
-        context: &CallContext,
-        mut message: v1::NoteMessagesRequest,
-    ) -> Result<v1::NoteMessagesResponse, Failure> {
-        let meta = message.meta.take();
-        let request = WriteRequest::of(context, meta, &message)?;
-        let target = channels::convert::channel_ref(&message.channel)?;
-        channels::convert::check_item_count(message.notes.len())?;
-        self.note_admission(&message.channel, &context.caller().id);
-        let notes = message.notes.into_iter().map(note_from).collect::<Result<Vec<_>, _>>()?;
-        for note in &notes {
-            // The case's office will be able to read these files, so a connector may attach only files that
-            // it can read itself.
-            for id in note.files() {
-                self.file_readable(context, *id).await?;
-            }
-            if matches!(note, Note::Recovered { .. }) {
-                self.require_level(context, level::RECHECKS).await?;
-            }
-            if let Note::Poll { queue, for_ms: 1.., .. } = note {
-                self.read_barrier(context, None).await?;
-                self.expect_sole_poller(&message.channel, queue)?;
-            }
-        }
-        match self.command(context, request, target, AnyCommand::Channel(Command::Note { notes })).await? {
-            (AnyReply::Channel(Reply::Noted(results)), meta) => {
-                let results = results.into_iter().map(|noted| v1::NoteResult {
-                    reason: noted.reason,
-                    duplicate: noted.duplicate,
-                    message_id: noted.id,
-                    kind: noted.kind,
-                    ended: noted.ended,
-                });
-                let interval = self.gateway.budget().inbound_interval().mul_f64(POLLING_SLACK);
-                let inbound_interval_us = u32::try_from(interval.as_micros()).unwrap_or(u32::MAX);
-                let mut response = v1::NoteMessagesResponse {
-                    results: results.collect(),
-                    meta,
-                    inbound_interval_us,
-                    ..Default::default()
-                };
-                // The command has shown that the caller serves this channel.
-                if let Some(from) = message.awaited_from {
-                    self.read_barrier(context, None).await?;
-                    let page = self.blocking_read(|| {
-                        self.query.snapshot()?.channel_messages_from(&message.channel, from, AWAITED_PAGE)
-                    })?;
-                    response.awaited =
-                        page.iter().filter_map(|one| one.outside.current()).map(str::to_owned).collect();
-                    response.awaited_next =
-                        Some(page.get(AWAITED_PAGE - 1).map_or(0, |last| last.sequence + 1));
-                }
-                Ok(response)
-            }
-            _ => Err(unexpected_reply()),
-        }
-    }
-
     /// Refuses if a channel other than `own` holds the lease to poll the outside system's `queue`. Each
     /// channel grants this lease independently, so two may grant it at the same moment. This check then
     /// refuses the first renewal.
-    fn expect_sole_poller(&self, own: &str, queue: &str) -> Result<(), Failure> {
+    fn expect_sole_poller(&self, own: &str, queue: &str) -> Result<()> {
         let find_other = || {
             let view = self.query.snapshot()?;
             for code in view.channels(None, usize::MAX)?.into_iter().filter(|code| code != own) {
@@ -111,7 +52,68 @@ impl NodeBackend {
     }
 }
 
-fn files(ids: &[String]) -> Result<Vec<FileId>, Failure> {
+impl NodeCall {
+    pub(crate) async fn note_messages(
+        &self,
+        mut message: v1::NoteMessagesRequest,
+    ) -> Result<v1::NoteMessagesResponse> {
+        let meta = message.meta.take();
+        let request = WriteRequest::of(&self.context, meta, &message)?;
+        let target = channels::convert::channel_ref(&message.channel)?;
+        channels::convert::check_item_count(message.notes.len())?;
+        self.node.note_admission(&message.channel, &self.caller().id);
+        let notes = message.notes.into_iter().map(note_from).collect::<Result<Vec<_>, _>>()?;
+        for note in &notes {
+            // The case's office will be able to read these files, so a connector may attach only files that
+            // it can read itself.
+            for id in note.files() {
+                self.file_readable(*id).await?;
+            }
+            if matches!(note, Note::Recovered { .. }) {
+                self.require_level(level::RECHECKS).await?;
+            }
+            if let Note::Poll { queue, for_ms: 1.., .. } = note {
+                self.read_barrier(None).await?;
+                self.node.expect_sole_poller(&message.channel, queue)?;
+            }
+        }
+        match self.with_request(request).command(target, AnyCommand::Channel(Command::Note { notes })).await?
+        {
+            (AnyReply::Channel(Reply::Noted(results)), meta) => {
+                let results = results.into_iter().map(|noted| v1::NoteResult {
+                    reason: noted.reason,
+                    duplicate: noted.duplicate,
+                    message_id: noted.id,
+                    kind: noted.kind,
+                    ended: noted.ended,
+                });
+                let interval = self.node.gateway.budget().inbound_interval().mul_f64(POLLING_SLACK);
+                let inbound_interval_us = u32::try_from(interval.as_micros()).unwrap_or(u32::MAX);
+                let mut response = v1::NoteMessagesResponse {
+                    results: results.collect(),
+                    meta,
+                    inbound_interval_us,
+                    ..Default::default()
+                };
+                // The command has shown that the caller serves this channel.
+                if let Some(from) = message.awaited_from {
+                    self.read_barrier(None).await?;
+                    let page = self.blocking_read(|| {
+                        self.query.snapshot()?.channel_messages_from(&message.channel, from, AWAITED_PAGE)
+                    })?;
+                    response.awaited =
+                        page.iter().filter_map(|one| one.outside.current()).map(str::to_owned).collect();
+                    response.awaited_next =
+                        Some(page.get(AWAITED_PAGE - 1).map_or(0, |last| last.sequence + 1));
+                }
+                Ok(response)
+            }
+            _ => Err(unexpected_reply()),
+        }
+    }
+}
+
+fn files(ids: &[String]) -> Result<Vec<FileId>> {
     if ids.len() > FILES_MAX {
         return Err(Failure::field(
             "files",
@@ -122,7 +124,7 @@ fn files(ids: &[String]) -> Result<Vec<FileId>, Failure> {
     ids.iter().map(|id| id_of(id).map(FileId)).collect()
 }
 
-fn note_from(note: v1::MessageNote) -> Result<Note, Failure> {
+fn note_from(note: v1::MessageNote) -> Result<Note> {
     Ok(match note.said {
         Some(Said::Leaves(leaves)) => Note::Leaves {
             id: truncate_id(leaves.message_id),

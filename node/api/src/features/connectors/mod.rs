@@ -12,9 +12,9 @@ use self::dispatch::Dispatched;
 use crate::{
     access::grants::outside_rights,
     backend::{WriteRequest, unexpected_reply},
-    failure::Failure,
+    call::{NodeCall, NodeWrite},
+    failure::{Failure, Result},
     features::channels,
-    middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
 };
@@ -44,19 +44,8 @@ const PULL_WAIT_MAX: Duration = Duration::from_secs(30);
 const DISPATCH_RESERVE: Duration = Duration::from_millis(500);
 
 impl NodeBackend {
-    /// Returns the calling connector's id and a permit for one concurrent call. Every unary call of a
-    /// connector must hold such a permit.
-    fn connector_call(
-        &self,
-        context: &CallContext,
-    ) -> Result<(String, tokio::sync::OwnedSemaphorePermit), Failure> {
-        let connector = context.caller().id.to_string();
-        let permit = self.traffic.call_permit(&connector)?;
-        Ok((connector, permit))
-    }
-
     /// Returns true if a connector is attached to the channel on any node, or has pulled from it within a day.
-    pub async fn is_attended(&self, channel: &str) -> Result<bool, Failure> {
+    pub async fn is_attended(&self, channel: &str) -> Result<bool> {
         for channel in [channel.to_owned(), dispatch::pulls_of(channel)] {
             match self.query_leader(LeaderRequest::Attached { channel }).await? {
                 LeaderResponse::Attached(sessions) if sessions.is_empty() => {}
@@ -76,31 +65,6 @@ impl NodeBackend {
         admitted
     }
 
-    /// Submits verdicts and optionally leases more messages, in one command under the caller's request id.
-    pub async fn exchange(
-        &self,
-        context: &CallContext,
-        request: WriteRequest,
-        channel: &str,
-        (verdicts, take): (Vec<Verdict>, Take),
-    ) -> Result<(Dispatched, Option<v1::WriteMeta>), Failure> {
-        let target = channels::convert::channel_ref(channel)?;
-        if verdicts
-            .iter()
-            .any(|verdict| matches!(verdict.said, VerdictKind::Await | VerdictKind::Postpone(_)))
-        {
-            self.require_level(context, level::STATE).await?;
-        }
-        let command = AnyCommand::Channel(Command::Exchange { verdicts, take });
-        match self.command(context, request, target, command).await? {
-            (AnyReply::Channel(Reply::Exchanged(exchanged)), meta) => {
-                let index = meta.as_ref().map_or(0, |meta| meta.applied_index);
-                Ok((Dispatched { exchanged: *exchanged, index }, meta))
-            }
-            _ => Err(unexpected_reply()),
-        }
-    }
-
     /// Builds the deliveries for dispatched messages, including their bodies. A message whose body cannot be
     /// read is returned to the channel instead of being sent.
     pub async fn deliveries(
@@ -108,7 +72,7 @@ impl NodeBackend {
         connector: &str,
         channel: &str,
         dispatched: &Dispatched,
-    ) -> Result<Vec<(Arc<Outgoing>, Token, v1::Delivery)>, Failure> {
+    ) -> Result<Vec<(Arc<Outgoing>, Token, v1::Delivery)>> {
         let Exchanged { handed: messages, ack_ms, work_ms, .. } = &dispatched.exchanged;
         if messages.is_empty() {
             return Ok(Vec::new());
@@ -142,7 +106,7 @@ impl NodeBackend {
         channel: &str,
         dispatched: Dispatched,
         meta: Option<v1::WriteMeta>,
-    ) -> Result<v1::SettleMessagesResponse, Failure> {
+    ) -> Result<v1::SettleMessagesResponse> {
         let deliveries = self.deliveries(connector, channel, &dispatched).await?;
         let head = self.channel_head(channel)?;
         Ok(v1::SettleMessagesResponse {
@@ -151,6 +115,41 @@ impl NodeBackend {
             state: head.map(|head| channels::convert::state(&head, dispatched.exchanged.again_ms)),
             meta,
         })
+    }
+}
+
+impl NodeCall {
+    /// Returns the calling connector's id and a permit for one concurrent call. Every unary call of a
+    /// connector must hold such a permit.
+    fn connector_call(&self) -> Result<(String, tokio::sync::OwnedSemaphorePermit)> {
+        let connector = self.caller().id.to_string();
+        let permit = self.node.traffic.call_permit(&connector)?;
+        Ok((connector, permit))
+    }
+}
+
+impl NodeWrite {
+    /// Submits verdicts and optionally leases more messages, in one command under the caller's request id.
+    pub async fn exchange(
+        &self,
+        channel: &str,
+        (verdicts, take): (Vec<Verdict>, Take),
+    ) -> Result<(Dispatched, Option<v1::WriteMeta>)> {
+        let target = channels::convert::channel_ref(channel)?;
+        if verdicts
+            .iter()
+            .any(|verdict| matches!(verdict.said, VerdictKind::Await | VerdictKind::Postpone(_)))
+        {
+            self.require_level(level::STATE).await?;
+        }
+        let command = AnyCommand::Channel(Command::Exchange { verdicts, take });
+        match self.command(target, command).await? {
+            (AnyReply::Channel(Reply::Exchanged(exchanged)), meta) => {
+                let index = meta.as_ref().map_or(0, |meta| meta.applied_index);
+                Ok((Dispatched { exchanged: *exchanged, index }, meta))
+            }
+            _ => Err(unexpected_reply()),
+        }
     }
 }
 
@@ -170,36 +169,35 @@ pub fn routes(routes: &mut Routes) {
 }
 
 async fn pull_messages(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeCall,
     mut message: v1::PullMessagesRequest,
-) -> Result<v1::PullMessagesResponse, Failure> {
-    let (connector, _permit) = backend.connector_call(&context)?;
+) -> Result<v1::PullMessagesResponse> {
+    let (connector, _permit) = call.connector_call()?;
     let meta = message.meta.take();
-    let mut request = WriteRequest::of(&context, meta, &message)?;
+    let mut request = WriteRequest::of(&call.context, meta, &message)?;
     channels::convert::channel_ref(&message.channel)?;
     let instance = channels::convert::instance_from(&message.instance)?;
     request.workstation.clone_from(&instance);
     let take = channels::convert::take_from(message.messages.max(1), message.bytes)?;
     let channel = message.channel;
-    if backend.note_admission(&channel, &connector) {
-        backend.traffic.note_pull(&channel);
+    if call.node.note_admission(&channel, &connector) {
+        call.node.traffic.note_pull(&channel);
     } else {
         // A channel installed a moment ago may not have been applied here yet. After this read barrier, a
         // refusal is reliable.
-        backend.read_barrier(&context, None).await?;
+        call.read_barrier(None).await?;
     }
     let wait = Duration::from_millis(message.wait_ms.into()).min(PULL_WAIT_MAX);
-    let latest = context.deadline.checked_sub(DISPATCH_RESERVE).unwrap_or(context.deadline);
+    let latest = call.context.deadline.checked_sub(DISPATCH_RESERVE).unwrap_or(call.context.deadline);
     let until = (Instant::now() + wait).min(latest);
     let named = (Some(request), Some(until));
-    let Some(dispatched) = backend.take((&connector, &instance), &channel, || take, named).await? else {
-        let head = backend.connector_channel(&channel, &connector)?;
+    let Some(dispatched) = call.node.take((&connector, &instance), &channel, || take, named).await? else {
+        let head = call.node.connector_channel(&channel, &connector)?;
         let state = Some(channels::convert::state(&head, None));
         return Ok(v1::PullMessagesResponse { deliveries: Vec::new(), state, meta: None });
     };
-    let meta = backend.write_meta(dispatched.index);
-    let response = backend.settle_response(&connector, &channel, dispatched, meta).await?;
+    let meta = call.write_meta(dispatched.index);
+    let response = call.node.settle_response(&connector, &channel, dispatched, meta).await?;
     Ok(v1::PullMessagesResponse {
         deliveries: response.deliveries,
         state: response.state,
@@ -208,14 +206,13 @@ async fn pull_messages(
 }
 
 async fn acknowledge_messages(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeCall,
     message: v1::AcknowledgeMessagesRequest,
-) -> Result<v1::AcknowledgeMessagesResponse, Failure> {
-    let (connector, _permit) = backend.connector_call(&context)?;
+) -> Result<v1::AcknowledgeMessagesResponse> {
+    let (connector, _permit) = call.connector_call()?;
     channels::convert::channel_ref(&message.channel)?;
     let deliveries = channels::convert::delivered_from(message.deliveries)?;
-    let reasons = backend.acknowledge(&connector, &message.channel, deliveries.clone()).await?;
+    let reasons = call.node.acknowledge(&connector, &message.channel, deliveries.clone()).await?;
     let refused = deliveries.into_iter().zip(reasons).filter(|(_, reason)| !reason.is_empty());
     let refused = refused.map(|(delivered, reason)| v1::VerdictResult {
         message_id: delivered.id,
@@ -226,32 +223,30 @@ async fn acknowledge_messages(
 }
 
 async fn settle_messages(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeCall,
     mut message: v1::SettleMessagesRequest,
-) -> Result<v1::SettleMessagesResponse, Failure> {
-    let (connector, _permit) = backend.connector_call(&context)?;
+) -> Result<v1::SettleMessagesResponse> {
+    let (connector, _permit) = call.connector_call()?;
     let meta = message.meta.take();
-    let mut request = WriteRequest::of(&context, meta, &message)?;
+    let mut request = WriteRequest::of(&call.context, meta, &message)?;
     request.workstation = channels::convert::instance_from(&message.instance)?;
     let take = channels::convert::take_from(message.take_messages, message.take_bytes)?;
     let verdicts = channels::convert::verdicts_from(message.verdicts)?;
-    let (dispatched, meta) = backend.exchange(&context, request, &message.channel, (verdicts, take)).await?;
-    backend.settle_response(&connector, &message.channel, dispatched, meta).await
+    let (dispatched, meta) = call.with_request(request).exchange(&message.channel, (verdicts, take)).await?;
+    call.node.settle_response(&connector, &message.channel, dispatched, meta).await
 }
 
 async fn bring_letters(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeCall,
     mut message: v1::BringLettersRequest,
-) -> Result<v1::BringLettersResponse, Failure> {
-    let (_, _permit) = backend.connector_call(&context)?;
+) -> Result<v1::BringLettersResponse> {
+    let (_, _permit) = call.connector_call()?;
     let meta = message.meta.take();
-    let request = WriteRequest::of(&context, meta, &message)?;
+    let request = WriteRequest::of(&call.context, meta, &message)?;
     let target = channels::convert::channel_ref(&message.channel)?;
     let letters = channels::convert::inbound_from(message.letters)?;
     let command = AnyCommand::Channel(Command::Receive { letters });
-    match backend.command(&context, request, target, command).await? {
+    match call.with_request(request).command(target, command).await? {
         (AnyReply::Channel(Reply::Received { results }), meta) => {
             let results = results.into_iter().map(|result| v1::LetterResult {
                 outside_id: result.outside_id,
@@ -265,56 +260,45 @@ async fn bring_letters(
     }
 }
 
-async fn note_messages(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::NoteMessagesRequest,
-) -> Result<v1::NoteMessagesResponse, Failure> {
-    let (_, _permit) = backend.connector_call(&context)?;
-    backend.note_messages(&context, message).await
+async fn note_messages(call: NodeCall, message: v1::NoteMessagesRequest) -> Result<v1::NoteMessagesResponse> {
+    let (_, _permit) = call.connector_call()?;
+    call.note_messages(message).await
 }
 
 async fn find_case_by_number(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeCall,
     message: v1::FindCaseByNumberRequest,
-) -> Result<v1::FindCaseByNumberResponse, Failure> {
-    let (connector, _permit) = backend.connector_call(&context)?;
-    backend.read_barrier(&context, None).await?;
-    let directory = backend.query.world().directory.clone();
-    let allows =
-        |action| outside_rights(context.caller(), &directory).is_none_or(|grant| grant.allows(action));
+) -> Result<v1::FindCaseByNumberResponse> {
+    let (connector, _permit) = call.connector_call()?;
+    call.read_barrier(None).await?;
+    let directory = call.query.world().directory.clone();
+    let allows = |action| outside_rights(call.caller(), &directory).is_none_or(|grant| grant.allows(action));
     let least = if allows(Action::ReadCases) && (message.channel.is_empty() || !allows(Action::ServeChannels))
     {
         Reach::Exchange
     } else {
         channels::convert::channel_ref(&message.channel)?;
-        backend.connector_channel(&message.channel, &connector)?;
+        call.node.connector_channel(&message.channel, &connector)?;
         Reach::Progress
     };
-    context.audit.access_granted();
+    call.context.audit.access_granted();
     let mut case_id = String::new();
     if let Ok(number) = message.number.parse::<CaseNumber>() {
-        backend.record_read(&context, &format!("number {number}"))?;
-        let found =
-            backend.blocking_read(|| backend.query.list_cases(&CaseFilter::Number(number), None, 1))?;
+        call.record_read(&format!("number {number}"))?;
+        let found = call.blocking_read(|| call.query.list_cases(&CaseFilter::Number(number), None, 1))?;
         let reached = found
             .cases
             .first()
-            .filter(|case| backend.reach(context.caller(), &case.value).is_none_or(|reach| reach >= least));
+            .filter(|case| call.reach(call.caller(), &case.value).is_none_or(|reach| reach >= least));
         case_id.extend(reached.map(|case| case.value.id().to_string()));
     } else {
-        context.audit.nothing_disclosed()?;
+        call.context.audit.nothing_disclosed()?;
     }
-    Ok(v1::FindCaseByNumberResponse { case_id, meta: backend.read_meta() })
+    Ok(v1::FindCaseByNumberResponse { case_id, meta: call.read_meta() })
 }
 
-async fn fetch_body(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::FetchBodyRequest,
-) -> Result<v1::FetchBodyResponse, Failure> {
-    let (connector, _permit) = backend.connector_call(&context)?;
+async fn fetch_body(call: NodeCall, message: v1::FetchBodyRequest) -> Result<v1::FetchBodyResponse> {
+    let (connector, _permit) = call.connector_call()?;
     channels::convert::channel_ref(&message.channel)?;
     let wanted = channels::convert::body_from("body", message.body)?;
     let name = v1::DeliveryName { message_id: message.message_id.clone(), token: message.token };
@@ -325,18 +309,18 @@ async fn fetch_body(
         Failure::Refused(refusal)
     };
     let query = LeaderRequest::Holds { channel: message.channel.clone(), connector, delivery };
-    let sequence = match backend.query_leader(query).await? {
+    let sequence = match call.node.query_leader(query).await? {
         LeaderResponse::Holds(Ok(sequence)) => sequence,
         LeaderResponse::Holds(Err(reason)) => return Err(refused(&reason)),
         _ => return Err(unexpected_reply()),
     };
     // This node may lag behind the leader that confirmed the lease.
-    backend.read_barrier(&context, None).await?;
-    let held = backend
+    call.read_barrier(None).await?;
+    let held = call
         .query
         .snapshot()
         .and_then(|view| view.channel_message(&message.channel, sequence))
-        .map_err(|error| backend.storage_failure(error))?
+        .map_err(|error| call.storage_failure(error))?
         .ok_or_else(|| refused(DELIVERY_LOST.code))?;
     if !references_body(&held, &wanted) {
         return Err(Failure::field(
@@ -345,9 +329,9 @@ async fn fetch_body(
             "expected a body that the delivery names",
         ));
     }
-    context.audit.access_granted();
-    backend.record_read(&context, &held.case)?;
-    let body = backend.body_bytes(&wanted)?;
+    call.context.audit.access_granted();
+    call.record_read(&held.case)?;
+    let body = call.body_bytes(&wanted)?;
     let body = body.ok_or_else(crate::lookup::body_expired)?;
     Ok(v1::FetchBodyResponse { body })
 }

@@ -1,7 +1,10 @@
 //! Gives a channel's connectors its parked inbound messages and their files, so that they can check them again.
 
 use crate::{
-    backend::Backend, blobs::id_of, failure::Failure, features::channels, middleware::CallContext,
+    blobs::id_of,
+    call::{Call, NodeCall},
+    failure::{Failure, Result},
+    features::channels,
     node_backend::NodeBackend,
 };
 use okno_domain::{
@@ -12,7 +15,6 @@ use okno_domain::{
 };
 use okno_infra::identity::Kind;
 use okno_proto::v1;
-use std::sync::Arc;
 
 /// The maximum number of messages in one response. Each body has up to 64 KiB.
 const LETTERS_MAX: usize = 8;
@@ -20,25 +22,24 @@ const LETTERS_MAX: usize = 8;
 const EXAMINED_MAX: usize = 1_000;
 
 pub(super) async fn fetch_parked_letters(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeCall,
     message: v1::FetchParkedLettersRequest,
-) -> Result<v1::FetchParkedLettersResponse, Failure> {
-    let (connector, _permit) = backend.connector_call(&context)?;
+) -> Result<v1::FetchParkedLettersResponse> {
+    let (connector, _permit) = call.connector_call()?;
     let channel = message.channel.as_str();
     channels::convert::channel_ref(channel)?;
-    backend.require_level(&context, level::RECHECKS).await?;
-    backend.read_barrier(&context, None).await?;
-    let root = backend.connector_channel(channel, &connector)?.root;
-    context.audit.access_granted();
+    call.require_level(level::RECHECKS).await?;
+    call.read_barrier(None).await?;
+    let root = call.node.connector_channel(channel, &connector)?.root;
+    call.context.audit.access_granted();
     let mut response = v1::FetchParkedLettersResponse {
         rechecks: root.rechecks,
-        meta: backend.read_meta(),
+        meta: call.read_meta(),
         ..Default::default()
     };
     if message.from > 0 && root.counts.parked > 0 {
-        let examined = backend.blocking_read(|| {
-            backend.query.snapshot()?.channel_inbound_from(channel, message.from, EXAMINED_MAX)
+        let examined = call.blocking_read(|| {
+            call.query.snapshot()?.channel_inbound_from(channel, message.from, EXAMINED_MAX)
         })?;
         for letter in examined {
             if response.letters.len() == LETTERS_MAX {
@@ -46,7 +47,7 @@ pub(super) async fn fetch_parked_letters(
             }
             response.next = letter.number + 1;
             if let InboundState::Parked { reason, .. } = &letter.state
-                && let Some(body) = backend.body_bytes(&letter.body)?
+                && let Some(body) = call.body_bytes(&letter.body)?
             {
                 let (number, outside_id, reason) = (letter.number, letter.outside_id.clone(), reason.clone());
                 response.letters.push(v1::FetchedLetter { number, outside_id, reason, body });
@@ -54,31 +55,25 @@ pub(super) async fn fetch_parked_letters(
         }
     }
     if response.letters.is_empty() {
-        context.audit.nothing_disclosed()?;
+        call.context.audit.nothing_disclosed()?;
     } else {
-        backend.record_read(&context, channel)?;
+        call.record_read(channel)?;
     }
     Ok(response)
 }
 
 /// Checks that the caller is a connector of the channel, and that the parked message holds the file. Another
 /// connector of that channel may have uploaded it.
-pub(crate) async fn held_file(
-    backend: &Arc<Backend>,
-    context: &CallContext,
-    id: &str,
-    name: &v1::ParkedLetterName,
-) -> Result<FileId, Failure> {
+pub(crate) async fn held_file(call: &Call, id: &str, name: &v1::ParkedLetterName) -> Result<FileId> {
     let id = FileId(id_of(id)?);
-    if context.caller().kind != Kind::Connector {
+    if call.caller().kind != Kind::Connector {
         return Err(Failure::field("parked", "только для программ обмена", "only for connectors"));
     }
     channels::convert::channel_ref(&name.channel)?;
-    let node = NodeBackend::of(backend).ok_or_else(crate::platform::link_needed)?;
-    backend.read_barrier(context, None).await?;
-    node.connector_channel(&name.channel, &context.caller().id)?;
-    let letter =
-        backend.blocking_read(|| backend.query.snapshot()?.channel_inbound(&name.channel, name.number))?;
+    let node = NodeBackend::of(call).ok_or_else(crate::platform::link_needed)?;
+    call.read_barrier(None).await?;
+    node.connector_channel(&name.channel, &call.caller().id)?;
+    let letter = call.blocking_read(|| call.query.snapshot()?.channel_inbound(&name.channel, name.number))?;
     let holds = letter.is_some_and(|letter| {
         matches!(letter.state, InboundState::Parked { .. }) && letter.files.contains(&id)
     });

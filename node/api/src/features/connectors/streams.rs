@@ -11,10 +11,10 @@
 use super::dispatch::{Dispatched, SessionSlot};
 use crate::{
     backend::WriteRequest,
-    failure::{Failure, Language},
+    call::NodeCall,
+    failure::{Failure, Language, Result},
     features::channels::{self, convert::WITHDRAWN},
     journal_stream::stopping,
-    middleware::CallContext,
     node_backend::NodeBackend,
     sessions::now_ms,
 };
@@ -63,29 +63,26 @@ const RELEASE_TIMEOUT: Duration = Duration::from_secs(12);
 pub type DownStream = Pin<Box<dyn Stream<Item = Result<v1::AttachConnectorResponse, Status>> + Send>>;
 
 /// Starts a connector's stream. The first message must be a hello.
-pub async fn attach(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    mut up: Streaming<v1::AttachConnectorRequest>,
-) -> Result<DownStream, Failure> {
-    let connector = context.caller().id.to_string();
-    let own = backend.traffic.stream_permit(&connector)?;
-    let permit = backend.traffic.streams.clone().try_acquire_owned();
+pub async fn attach(call: NodeCall, mut up: Streaming<v1::AttachConnectorRequest>) -> Result<DownStream> {
+    let connector = call.caller().id.to_string();
+    let own = call.node.traffic.stream_permit(&connector)?;
+    let permit = call.node.traffic.streams.clone().try_acquire_owned();
     let permit = permit.map_err(|_| Failure::exhausted("CONNECTORS_FULL", "too many attached connectors"))?;
     let hello = read_hello(&mut up).await?;
     channels::convert::channel_ref(&hello.channel)?;
     let instance = channels::convert::instance_from(&hello.instance)?;
     // A channel installed a moment ago may not have been applied here yet.
-    backend.read_barrier(&context, None).await?;
-    backend.note_admission(&hello.channel, &connector);
-    let head = backend
+    call.read_barrier(None).await?;
+    call.node.note_admission(&hello.channel, &connector);
+    let head = call
+        .node
         .connector_channel(&hello.channel, &connector)
-        .inspect_err(|failure| backend.record_denial(&context, failure.reason()))?;
+        .inspect_err(|failure| call.record_denial(failure.reason()))?;
     if let Some(holds) = hello.holds {
         let holds = channels::convert::delivered_from(holds.deliveries)?;
-        backend.resume(&connector, &hello.channel, &instance, holds).await;
+        call.node.resume(&connector, &hello.channel, &instance, holds).await;
     }
-    let slot = backend.traffic.attach(
+    let slot = call.node.traffic.attach(
         &hello.channel,
         &connector,
         &instance,
@@ -93,9 +90,9 @@ pub async fn attach(
     );
     let (down, received) = mpsc::channel(QUEUE_MAX);
     let session = Session {
-        idle_timeout: backend.traffic.heartbeat * 3,
-        language: context.language,
-        context,
+        idle_timeout: call.node.traffic.heartbeat * 3,
+        language: call.context.language,
+        call: call.clone(),
         connector,
         channel: hello.channel,
         instance,
@@ -106,22 +103,20 @@ pub async fn attach(
         held: BTreeMap::new(),
         goodbye: false,
         last_state: None,
-        backend,
         _permits: (permit, own),
     };
     let welcome = Down::Welcome(v1::ConnectorWelcome {
-        heartbeat_interval_ms: u32::try_from(session.backend.traffic.heartbeat.as_millis())
-            .unwrap_or(u32::MAX),
+        heartbeat_interval_ms: u32::try_from(call.node.traffic.heartbeat.as_millis()).unwrap_or(u32::MAX),
         acknowledge_within_ms: head.settings.ack_ms,
         work_within_ms: head.settings.work_ms,
-        served_by: session.backend.node_id,
-        leader: session.backend.leader().unwrap_or_default(),
+        served_by: call.node.node_id,
+        leader: call.node.leader().unwrap_or_default(),
     });
     tokio::spawn(session.run(up, welcome));
     Ok(Box::pin(ReceiverStream::new(received)))
 }
 
-async fn read_hello(up: &mut Streaming<v1::AttachConnectorRequest>) -> Result<v1::ConnectorHello, Failure> {
+async fn read_hello(up: &mut Streaming<v1::AttachConnectorRequest>) -> Result<v1::ConnectorHello> {
     match tokio::time::timeout(HELLO_TIMEOUT, up.message()).await {
         Ok(Ok(Some(v1::AttachConnectorRequest { message: Some(Up::Hello(hello)) }))) => Ok(hello),
         _ => Err(Failure::field(
@@ -152,8 +147,8 @@ struct Settling {
 
 /// The outcome of a call that the stream made on its client's behalf.
 enum ActionResult {
-    Acknowledged(Vec<DeliveryRef>, Result<Vec<String>, Failure>),
-    Settled(Settling, Result<(Dispatched, Option<v1::WriteMeta>), Failure>),
+    Acknowledged(Vec<DeliveryRef>, Result<Vec<String>>),
+    Settled(Settling, Result<(Dispatched, Option<v1::WriteMeta>)>),
 }
 
 /// The reason why a stream ends.
@@ -164,8 +159,7 @@ enum End {
 }
 
 struct Session {
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeCall,
     language: Language,
     connector: String,
     channel: String,
@@ -187,7 +181,7 @@ struct Session {
     _permits: (OwnedSemaphorePermit, OwnedSemaphorePermit),
 }
 
-type PendingDispatch = BoxFuture<'static, Result<Option<Dispatched>, Failure>>;
+type PendingDispatch = BoxFuture<'static, Result<Option<Dispatched>>>;
 type Action = BoxFuture<'static, ActionResult>;
 
 impl Session {
@@ -201,7 +195,7 @@ impl Session {
         self.credit.store(0, Ordering::Relaxed);
         if let Some(pending) = pending {
             tokio::spawn(release_dispatched(
-                self.backend.clone(),
+                self.call.node.clone(),
                 self.connector.clone(),
                 self.channel.clone(),
                 pending,
@@ -219,7 +213,7 @@ impl Session {
             // The client may already have disconnected.
             let _gone = self.down.send_timeout(status, Duration::from_secs(1)).await;
         }
-        self.backend.release(&self.connector, &self.channel, left, self.goodbye).await;
+        self.call.node.release(&self.connector, &self.channel, left, self.goodbye).await;
     }
 
     async fn serve(
@@ -232,14 +226,14 @@ impl Session {
         let mut actions: FuturesUnordered<Action> = FuturesUnordered::new();
         let mut heard = Instant::now();
         let mut state_sent_at = Instant::now();
-        let platform = self.backend.platform.clone();
+        let platform = self.call.node.platform.clone();
         let mut leader_lost = std::pin::pin!(platform.leader_lost());
         loop {
             if pending.is_none() && !self.goodbye && self.room() > 0 {
                 *pending = Some(self.start_dispatch());
             }
             let replaced = self.slot.replaced.clone();
-            let stop = self.backend.stop.clone();
+            let stop = self.call.node.stop.clone();
             let turn = tokio::select! {
                 () = replaced.cancelled() => return End::Failed(replaced_by_newer()),
                 () = stop.cancelled() => return End::Failed(stopping()),
@@ -290,7 +284,7 @@ impl Session {
 
     fn start_dispatch(&self) -> PendingDispatch {
         let (backend, connector, channel) =
-            (self.backend.clone(), self.connector.clone(), self.channel.clone());
+            (self.call.node.clone(), self.connector.clone(), self.channel.clone());
         let instance = self.instance.clone();
         let (credit, bytes) = (self.credit.clone(), self.credit_bytes.clone());
         let most = IN_FLIGHT_MAX.saturating_sub(u32::try_from(self.held.len()).unwrap_or(u32::MAX));
@@ -310,7 +304,7 @@ impl Session {
         })
     }
 
-    async fn on_dispatched(&mut self, taken: Result<Option<Dispatched>, Failure>) -> Result<(), End> {
+    async fn on_dispatched(&mut self, taken: Result<Option<Dispatched>>) -> Result<(), End> {
         match taken {
             Ok(Some(dispatched)) => {
                 let count = u32::try_from(dispatched.exchanged.handed.len()).unwrap_or(u32::MAX);
@@ -335,7 +329,7 @@ impl Session {
     }
 
     async fn deliver(&mut self, dispatched: &Dispatched) -> Result<(), End> {
-        let found = self.backend.deliveries(&self.connector, &self.channel, dispatched).await;
+        let found = self.call.node.deliveries(&self.connector, &self.channel, dispatched).await;
         let mut deliveries = Vec::new();
         for (message, token, delivery) in found.map_err(End::Failed)? {
             let held = OpenDelivery { message, token, acknowledged: false, withdrawal_sent: false };
@@ -370,7 +364,7 @@ impl Session {
             Up::Acknowledgement(names) => {
                 let deliveries = channels::convert::delivered_from(names.deliveries).map_err(End::Failed)?;
                 let (backend, connector, channel) =
-                    (self.backend.clone(), self.connector.clone(), self.channel.clone());
+                    (self.call.node.clone(), self.connector.clone(), self.channel.clone());
                 actions.push(Box::pin(async move {
                     let heard = backend.acknowledge(&connector, &channel, deliveries.clone()).await;
                     ActionResult::Acknowledged(deliveries, heard)
@@ -385,7 +379,7 @@ impl Session {
         Ok(())
     }
 
-    fn settle(&self, mut message: v1::SettleMessagesRequest) -> Result<Action, Failure> {
+    fn settle(&self, mut message: v1::SettleMessagesRequest) -> Result<Action> {
         if message.channel != self.channel {
             return Err(Failure::field(
                 "settle.channel",
@@ -394,7 +388,7 @@ impl Session {
             ));
         }
         let meta = message.meta.take();
-        let mut request = WriteRequest::of_method(&self.context, SETTLE, meta, &message)?;
+        let mut request = WriteRequest::of_method(&self.call.context, SETTLE, meta, &message)?;
         request.workstation.clone_from(&self.instance);
         let mut take = channels::convert::take_from(message.take_messages, message.take_bytes)?;
         let wanted = u32::from(take.messages);
@@ -416,11 +410,11 @@ impl Session {
             take.messages = 0;
         }
         let verdicts = channels::convert::verdicts_from(message.verdicts)?;
-        let (backend, context, channel) = (self.backend.clone(), self.context.clone(), self.channel.clone());
+        let (call, channel) = (self.call.clone(), self.channel.clone());
         Ok(Box::pin(async move {
             // The call needs a new deadline, because that of the call that opened the stream has passed.
-            let context = CallContext { deadline: Instant::now() + SETTLE_TIMEOUT, ..context };
-            let settled = backend.exchange(&context, request, &channel, (verdicts, take)).await;
+            let call = NodeCall { call: call.with_timeout(SETTLE_TIMEOUT), node: call.node };
+            let settled = call.with_request(request).exchange(&channel, (verdicts, take)).await;
             ActionResult::Settled(Settling { single, ending, wanted }, settled)
         }))
     }
@@ -492,15 +486,16 @@ impl Session {
     /// client has room for messages, also sends the channel's state if it has changed.
     async fn poll(&mut self, send_state: bool) -> Result<(), End> {
         let view = self
-            .backend
+            .call
+            .node
             .query
             .snapshot()
-            .map_err(|error| End::Failed(self.backend.storage_failure(error)))?;
+            .map_err(|error| End::Failed(self.call.node.storage_failure(error)))?;
         let mut over = Vec::new();
         for held in self.held.values_mut() {
             let now = view
                 .channel_message(&self.channel, held.message.sequence)
-                .map_err(|error| End::Failed(self.backend.storage_failure(error)))?;
+                .map_err(|error| End::Failed(self.call.node.storage_failure(error)))?;
             let Some(now) = now else {
                 // The message has been settled, and by this connector, because nobody else had its token.
                 over.push((held.message.id.clone(), held.token, None));
@@ -524,7 +519,8 @@ impl Session {
             }
         }
         if send_state && self.room() > 0 {
-            let head = self.backend.connector_channel(&self.channel, &self.connector).map_err(End::Failed)?;
+            let head =
+                self.call.node.connector_channel(&self.channel, &self.connector).map_err(End::Failed)?;
             let state = channels::convert::state(&head, None);
             if self.last_state.as_ref() != Some(&state) {
                 self.last_state = Some(state);
@@ -558,7 +554,7 @@ const SETTLE: &str = Method::SettleMessages.path;
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Waits for the dispatch in progress. Never completes if there is none.
-async fn wait_for_dispatch(pending: &mut Option<PendingDispatch>) -> Result<Option<Dispatched>, Failure> {
+async fn wait_for_dispatch(pending: &mut Option<PendingDispatch>) -> Result<Option<Dispatched>> {
     match pending {
         Some(pending) => pending.await,
         None => std::future::pending().await,

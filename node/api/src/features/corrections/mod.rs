@@ -4,11 +4,10 @@ pub(crate) mod history;
 
 use super::cases::convert;
 use crate::{
-    backend::{WriteRequest, unexpected_reply},
-    failure::Failure,
+    backend::unexpected_reply,
+    call::NodeWrite,
+    failure::{Failure, Result},
     lookup::case_ref,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     rpc::Routes,
     wire::{self, date, date_text, term_from},
 };
@@ -20,7 +19,6 @@ use okno_domain::{
     typed,
 };
 use okno_proto::v1::{self, extend_term_request::Length as WireLength};
-use std::sync::Arc;
 
 /// Registers the handlers of `okno.v1.CorrectionService`.
 pub fn routes(routes: &mut Routes) {
@@ -34,14 +32,9 @@ pub fn routes(routes: &mut Routes) {
         .write(correct_result);
 }
 
-async fn revoke_step(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::RevokeStepRequest,
-) -> Result<v1::RevokeStepResponse, Failure> {
+async fn revoke_step(call: NodeWrite, message: v1::RevokeStepRequest) -> Result<v1::RevokeStepResponse> {
     let command = Action::Revoke { step: message.step_number }.because(typed::line(&message.reason));
-    match backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await? {
+    match call.command_to::<Case>(case_ref(&message.case_id)?, command).await? {
         (Reply::Advanced(done), meta) => {
             Ok(v1::RevokeStepResponse { meta, state: wire::state(done.state).into() })
         }
@@ -49,12 +42,7 @@ async fn revoke_step(
     }
 }
 
-async fn extend_term(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::ExtendTermRequest,
-) -> Result<v1::ExtendTermResponse, Failure> {
+async fn extend_term(call: NodeWrite, message: v1::ExtendTermRequest) -> Result<v1::ExtendTermResponse> {
     let length = match &message.length {
         Some(WireLength::Term(term)) => Length::By(term_from("term", term)?),
         Some(WireLength::Until(until)) => Length::Until(date("until", until)?),
@@ -63,7 +51,7 @@ async fn extend_term(
         }
     };
     let command = Action::Extend(length).because(typed::line(&message.ground));
-    match backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await? {
+    match call.command_to::<Case>(case_ref(&message.case_id)?, command).await? {
         (Reply::Advanced(done), meta) => {
             Ok(v1::ExtendTermResponse { meta, deadline: date_text(done.deadline) })
         }
@@ -72,11 +60,9 @@ async fn extend_term(
 }
 
 async fn correct_document(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::CorrectDocumentRequest,
-) -> Result<v1::CorrectDocumentResponse, Failure> {
+) -> Result<v1::CorrectDocumentResponse> {
     let edit = DocumentEdit {
         kind: message.kind.as_deref().map(typed::line),
         form: (message.form != 0).then(|| convert::form_from(message.form, message.handling)).transpose()?,
@@ -86,50 +72,39 @@ async fn correct_document(
     };
     let action = Action::CorrectDocument { document: message.document_number, edit };
     let command = action.because(typed::line(&message.reason));
-    match backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await? {
+    match call.command_to::<Case>(case_ref(&message.case_id)?, command).await? {
         (Reply::DocumentDoubted { warnings, .. }, meta) => Ok(v1::CorrectDocumentResponse { meta, warnings }),
         _ => Err(unexpected_reply()),
     }
 }
 
 async fn strike_document(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::StrikeDocumentRequest,
-) -> Result<v1::StrikeDocumentResponse, Failure> {
+) -> Result<v1::StrikeDocumentResponse> {
     let command =
         Action::StrikeDocument { document: message.document_number }.because(typed::line(&message.reason));
-    let (_, meta) =
-        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await?;
+    let (_, meta) = call.command_to::<Case>(case_ref(&message.case_id)?, command).await?;
     Ok(v1::StrikeDocumentResponse { meta })
 }
 
 async fn correct_result(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::CorrectResultRequest,
-) -> Result<v1::CorrectResultResponse, Failure> {
+) -> Result<v1::CorrectResultResponse> {
     let action = Action::CorrectResult {
         reference: message.reference.as_deref().map(typed::line),
         text: message.text,
     };
     let command = action.because(typed::line(&message.reason));
-    let (_, meta) =
-        backend.command_to::<Case>(&context, request, case_ref(&message.case_id)?, command).await?;
+    let (_, meta) = call.command_to::<Case>(case_ref(&message.case_id)?, command).await?;
     Ok(v1::CorrectResultResponse { meta })
 }
 
-async fn annul_case(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::AnnulCaseRequest,
-) -> Result<v1::AnnulCaseResponse, Failure> {
-    let cases = backend.with_related(&context, &message.case_id).await?;
+async fn annul_case(call: NodeWrite, message: v1::AnnulCaseRequest) -> Result<v1::AnnulCaseResponse> {
+    let cases = call.with_related(&message.case_id).await?;
     let mut plan = cases[0].plan_leaving(&cases[1..]);
     plan.push((cases[0].id().to_owned(), Action::Annul.because(typed::line(&message.reason))));
-    let (_, meta) = backend.run_plan(&context, request, cases, plan).await?;
+    let (_, meta) = call.run_plan(cases, plan).await?;
     Ok(v1::AnnulCaseResponse { meta })
 }

@@ -1,22 +1,14 @@
 //! Handlers for the absences of staff.
 
 use crate::{
-    backend::{Backend, WriteRequest},
-    failure::Failure,
-    middleware::CallContext,
-    node_backend::NodeBackend,
+    call::{NodeWrite, ReadCall},
+    failure::Result,
     wire::{date, required},
 };
 use okno_domain::directory::{Absence, Command};
 use okno_proto::v1;
-use std::sync::Arc;
 
-pub async fn put(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::PutAbsenceRequest,
-) -> Result<v1::PutAbsenceResponse, Failure> {
+pub async fn put(call: NodeWrite, message: v1::PutAbsenceRequest) -> Result<v1::PutAbsenceResponse> {
     required("person_id", &message.person_id)?;
     let absence = Absence {
         first_day: date("first_day", &message.first_day)?,
@@ -24,35 +16,27 @@ pub async fn put(
         substitute: message.substitute,
     };
     let command = Command::PutAbsence { person: message.person_id, absence };
-    let (meta, version) = backend.directory_command(&context, request, command).await?;
+    let (meta, version) = call.directory_command(command).await?;
     Ok(v1::PutAbsenceResponse { meta, version })
 }
 
-pub async fn remove(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::RemoveAbsenceRequest,
-) -> Result<v1::RemoveAbsenceResponse, Failure> {
+pub async fn remove(call: NodeWrite, message: v1::RemoveAbsenceRequest) -> Result<v1::RemoveAbsenceResponse> {
     let first_day = date("first_day", &message.first_day)?;
     let command = Command::RemoveAbsence { person: message.person_id, first_day };
-    let (meta, version) = backend.directory_command(&context, request, command).await?;
+    let (meta, version) = call.directory_command(command).await?;
     Ok(v1::RemoveAbsenceResponse { meta, version })
 }
 
-pub async fn list(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::ListAbsencesRequest,
-) -> Result<v1::ListAbsencesResponse, Failure> {
+pub async fn list(call: ReadCall, message: v1::ListAbsencesRequest) -> Result<v1::ListAbsencesResponse> {
     required("office", &message.office)?;
-    let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, directory) = call.directory_with_meta();
     let office =
         directory.office_typed(&message.office).ok_or_else(|| super::unknown(&directory, &message.office))?;
-    backend.check_office(&context, &office.code)?;
+    call.check_office(&office.code)?;
     let mut absences = Vec::new();
     for person in directory.people().filter(|person| person.works_on_cases_in(&office.code)) {
-        let today = directory.today_of(person, backend.platform.now_ms());
+        let today = directory.today_of(person, call.platform.now_ms());
         let pending = directory.absences(&person.id).iter().filter(|absence| absence.last_day >= today);
         absences.extend(pending.map(|absence| v1::Absence {
             person_id: person.id.clone(),

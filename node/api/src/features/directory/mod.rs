@@ -6,9 +6,9 @@ pub(crate) mod convert;
 use crate::{
     access::offices::sees_office,
     backend::{Backend, WriteRequest, unexpected_reply},
-    failure::Failure,
+    call::{Call, NodeWrite, ReadCall, WriteCall},
+    failure::{Failure, Result},
     features::queue::{self, bookings::BookingScope},
-    middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
     wire::required,
@@ -36,83 +36,7 @@ const PAGE: (u32, u32) = (100, 500);
 const FOUNDING_WAIT_MAX: Duration = Duration::from_secs(3);
 
 impl Backend {
-    pub(crate) async fn directory_command(
-        &self,
-        context: &CallContext,
-        request: WriteRequest,
-        command: Command,
-    ) -> Result<(Option<v1::WriteMeta>, u64), Failure> {
-        let target = EntityRef { kind: Kind::Directory, id: ENTITY_ID.to_owned() };
-        self.wait_for_founding_level(context).await;
-        // A conditional command hides the level of the one that it wraps.
-        if request.seen_version != 0 {
-            self.require_level(context, command.row().level).await?;
-        }
-        let command = self.normalize_command(context, command).await?;
-        let (parts, version) = (command.parts(), request.seen_version);
-        let command =
-            if version == 0 { command } else { self.conditional(context, command, &parts, version).await? };
-        match self.command(context, request, target, AnyCommand::Directory(command)).await {
-            Ok((AnyReply::Directory(Reply::Version(version)), meta)) => Ok((meta, version)),
-            Ok(_) => Err(unexpected_reply()),
-            Err(Failure::Refused(refusal)) if refusal.reason == ENTRY_CHANGED.code => {
-                Err(Failure::Refused(self.with_author(&parts, version, refusal)))
-            }
-            Err(failure) => Err(failure),
-        }
-    }
-
-    /// Lets a new cluster reach its feature level, which takes about a second, before the directory's first change.
-    /// A first change at a lower level would leave the cluster in the legacy access mode.
-    async fn wait_for_founding_level(&self, context: &CallContext) {
-        let now = Instant::now();
-        let until = now + FOUNDING_WAIT_MAX.min(context.deadline.saturating_duration_since(now) / 2);
-        let is_early =
-            || self.query.world().directory.version() == 0 && self.platform.level() < level::ACCESS;
-        while is_early() && okno_storage::level::known() >= level::ACCESS && Instant::now() < until {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-    }
-
-    /// Normalizes a command's office, window and person codes and its time zone against the directory.
-    async fn normalize_command(&self, context: &CallContext, command: Command) -> Result<Command, Failure> {
-        let settle = |command| self.query.world().directory.normalised(command, self.query.applied().1);
-        match settle(command.clone()) {
-            Ok(command) => Ok(command),
-            // This node may lag, so it refuses only after a read barrier.
-            Err(_) => {
-                self.read_barrier(context, None).await?;
-                settle(command).map_err(Failure::Refused)
-            }
-        }
-    }
-
-    /// Returns `change` as a command that takes effect only if its directory entry (`parts`) is unchanged
-    /// since the directory `version` that the caller read.
-    async fn conditional(
-        &self,
-        context: &CallContext,
-        change: Command,
-        parts: &[PartName],
-        version: u64,
-    ) -> Result<Command, Failure> {
-        self.read_barrier(context, None).await?;
-        let entry = self.blocking_read(|| self.query.snapshot()?.directory_entry(parts, version))?;
-        if level::allows(self.platform.level(), level::CALENDARS) {
-            return Ok(Command::Resting { seen: entry.seen, change: Box::new(change) });
-        }
-        // A retry finds its own change already made, which is not a conflict.
-        let directory = self.query.world().directory.clone();
-        let again = self.with_queue_context("", &directory, |context| directory.decide(&change, context));
-        if again.is_ok_and(|decision| decision.events.is_empty()) {
-            return Ok(change);
-        }
-        // Older binaries have no conditional command, so the check is made here. A change made between this
-        // check and the commit is overwritten.
-        self.expect_unchanged(&entry.seen, parts, version).map(|()| change)
-    }
-
-    fn expect_unchanged(&self, seen: &Seen, parts: &[PartName], version: u64) -> Result<(), Failure> {
+    fn expect_unchanged(&self, seen: &Seen, parts: &[PartName], version: u64) -> Result<()> {
         if *seen != Seen::Outdated {
             return Ok(());
         }
@@ -128,10 +52,56 @@ impl Backend {
         let at = Timestamp::from_millisecond(time_ms).map(|at| at.to_string()).unwrap_or_default();
         refusal.with("by", format!("{}/{}", principal.kind, principal.id)).with("at", at)
     }
+}
+
+impl Call {
+    /// Lets a new cluster reach its feature level, which takes about a second, before the directory's first change.
+    /// A first change at a lower level would leave the cluster in the legacy access mode.
+    async fn wait_for_founding_level(&self) {
+        let now = Instant::now();
+        let until = now + FOUNDING_WAIT_MAX.min(self.context.deadline.saturating_duration_since(now) / 2);
+        let is_early =
+            || self.query.world().directory.version() == 0 && self.platform.level() < level::ACCESS;
+        while is_early() && okno_storage::level::known() >= level::ACCESS && Instant::now() < until {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    }
+
+    /// Normalizes a command's office, window and person codes and its time zone against the directory.
+    async fn normalize_command(&self, command: Command) -> Result<Command> {
+        let settle = |command| self.query.world().directory.normalised(command, self.query.applied().1);
+        match settle(command.clone()) {
+            Ok(command) => Ok(command),
+            // This node may lag, so it refuses only after a read barrier.
+            Err(_) => {
+                self.read_barrier(None).await?;
+                settle(command).map_err(Failure::Refused)
+            }
+        }
+    }
+
+    /// Returns `change` as a command that takes effect only if its directory entry (`parts`) is unchanged
+    /// since the directory `version` that the caller read.
+    async fn conditional(&self, change: Command, parts: &[PartName], version: u64) -> Result<Command> {
+        self.read_barrier(None).await?;
+        let entry = self.blocking_read(|| self.query.snapshot()?.directory_entry(parts, version))?;
+        if level::allows(self.platform.level(), level::CALENDARS) {
+            return Ok(Command::Resting { seen: entry.seen, change: Box::new(change) });
+        }
+        // A retry finds its own change already made, which is not a conflict.
+        let directory = self.query.world().directory.clone();
+        let again = self.with_queue_context("", &directory, |context| directory.decide(&change, context));
+        if again.is_ok_and(|decision| decision.events.is_empty()) {
+            return Ok(change);
+        }
+        // Older binaries have no conditional command, so the check is made here. A change made between this
+        // check and the commit is overwritten.
+        self.expect_unchanged(&entry.seen, parts, version).map(|()| change)
+    }
 
     /// Closes a person's account before they are removed from the directory, so that someone who later gets
     /// the same id does not inherit the password. Closing is idempotent.
-    async fn close_account(&self, context: &CallContext, of: &WriteRequest, id: &str) -> Result<(), Failure> {
+    async fn close_account(&self, of: &WriteRequest, id: &str) -> Result<()> {
         if !level::allows(self.platform.level(), level::NUMBERS) || expect_code("person_id", id, 64).is_err()
         {
             return Ok(());
@@ -145,17 +115,36 @@ impl Backend {
             hash: of.hash,
         };
         let target = EntityRef { kind: Kind::Account, id: account_id(Holder::Operator, id) };
-        self.command(context, request, target, AnyCommand::Account(account::Command::Close)).await.map(drop)
+        self.with_request(request)
+            .command(target, AnyCommand::Account(account::Command::Close))
+            .await
+            .map(drop)
     }
 
-    async fn directory_at(
-        &self,
-        context: &CallContext,
-        read: Option<&v1::ReadOptions>,
-    ) -> Result<(Option<v1::ReadMeta>, Arc<Directory>), Failure> {
-        self.read_barrier(context, read).await?;
-        let meta = self.read_meta();
-        Ok((meta, self.query.world().directory.clone()))
+    fn directory_with_meta(&self) -> (Option<v1::ReadMeta>, Arc<Directory>) {
+        (self.read_meta(), self.query.world().directory.clone())
+    }
+}
+
+impl WriteCall {
+    pub(crate) async fn directory_command(&self, command: Command) -> Result<(Option<v1::WriteMeta>, u64)> {
+        let target = EntityRef { kind: Kind::Directory, id: ENTITY_ID.to_owned() };
+        self.wait_for_founding_level().await;
+        // A conditional command hides the level of the one that it wraps.
+        if self.request.seen_version != 0 {
+            self.require_level(command.row().level).await?;
+        }
+        let command = self.normalize_command(command).await?;
+        let (parts, version) = (command.parts(), self.request.seen_version);
+        let command = if version == 0 { command } else { self.conditional(command, &parts, version).await? };
+        match self.command(target, AnyCommand::Directory(command)).await {
+            Ok((AnyReply::Directory(Reply::Version(version)), meta)) => Ok((meta, version)),
+            Ok(_) => Err(unexpected_reply()),
+            Err(Failure::Refused(refusal)) if refusal.reason == ENTRY_CHANGED.code => {
+                Err(Failure::Refused(self.with_author(&parts, version, refusal)))
+            }
+            Err(failure) => Err(failure),
+        }
     }
 }
 
@@ -195,12 +184,7 @@ pub fn routes(routes: &mut Routes) {
         .write(put_queue_settings);
 }
 
-async fn put_office(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::PutOfficeRequest,
-) -> Result<v1::PutOfficeResponse, Failure> {
+async fn put_office(call: NodeWrite, message: v1::PutOfficeRequest) -> Result<v1::PutOfficeResponse> {
     // A change of region or time zone changes the holidays or opening hours, which may affect bookings.
     let office = message.office.clone().unwrap_or_default().code;
     let keeps_boards = message.office.as_ref().is_some_and(|office| office.boards.is_none());
@@ -208,19 +192,19 @@ async fn put_office(
     let contract = message.office.as_ref().and_then(|office| office.details.as_ref()?.contract.clone());
     let mut put = convert::office_from(message.office)?;
     if !put.boards.is_empty() {
-        backend.require_level(&context, level::ACCESS).await?;
+        call.require_level(level::ACCESS).await?;
     }
     if *put.details != OfficeDetails::default() {
-        backend.require_level(&context, level::SERVICES).await?;
+        call.require_level(level::SERVICES).await?;
     }
     // Released clients may know neither the boards, nor the details, nor the contract, and must not erase them.
-    backend.read_barrier(&context, None).await?;
-    let world = backend.query.world();
+    call.read_barrier(None).await?;
+    let world = call.query.world();
     let old = world.directory.office(&office).cloned().unwrap_or_default();
     put.details.contract = contract
         .map_or(Ok(old.details.contract.clone()), |new| convert::contract_from(new, &world.catalogue))?;
     if put.details.contract.is_some() {
-        backend.require_level(&context, level::RULES).await?;
+        call.require_level(level::RULES).await?;
     }
     if keeps_boards {
         put.boards = old.boards;
@@ -229,83 +213,65 @@ async fn put_office(
         put.details = old.details;
     }
     let command = Command::PutOffice(put);
-    let (meta, version) = backend.directory_command(&context, request, command).await?;
-    let hindered_bookings =
-        backend.hindered_after(&context, meta.as_ref(), BookingScope::Office(&office)).await;
+    let (meta, version) = call.directory_command(command).await?;
+    let hindered_bookings = call.hindered_after(meta.as_ref(), BookingScope::Office(&office)).await;
     Ok(v1::PutOfficeResponse { meta, version, hindered_bookings })
 }
 
 async fn remove_office(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::RemoveOfficeRequest,
-) -> Result<v1::RemoveOfficeResponse, Failure> {
-    let office = backend.resolve_office(&message.code);
+) -> Result<v1::RemoveOfficeResponse> {
+    let office = call.resolve_office(&message.code);
     let command = if message.successor.trim().is_empty() {
-        backend.read_barrier(&context, None).await?;
-        backend.expect_administrator(&context)?;
-        expect_no_cases(&backend, &office)?;
+        call.read_barrier(None).await?;
+        call.expect_administrator()?;
+        expect_no_cases(&call.node, &office)?;
         Command::RemoveOffice { code: message.code }
     } else {
         Command::CloseOffice { code: message.code, successor: message.successor }
     };
-    let (meta, version) = backend.directory_command(&context, request, command).await?;
-    let hindered_bookings =
-        backend.hindered_after(&context, meta.as_ref(), BookingScope::Office(&office)).await;
+    let (meta, version) = call.directory_command(command).await?;
+    let hindered_bookings = call.hindered_after(meta.as_ref(), BookingScope::Office(&office)).await;
     Ok(v1::RemoveOfficeResponse { meta, version, hindered_bookings })
 }
 
-async fn put_window(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::PutWindowRequest,
-) -> Result<v1::PutWindowResponse, Failure> {
-    let office = backend.resolve_office(message.window.as_ref().map_or("", |window| &window.office));
+async fn put_window(call: NodeWrite, message: v1::PutWindowRequest) -> Result<v1::PutWindowResponse> {
+    let office = call.resolve_office(message.window.as_ref().map_or("", |window| &window.office));
     let keeps_scanner = message.window.as_ref().is_some_and(|window| window.scanner.is_none());
     let mut put = convert::window_from(message.window)?;
     if keeps_scanner {
         // Released clients do not know the scanner, and must not erase it.
-        backend.read_barrier(&context, None).await?;
-        let (world, office) = (backend.query.world(), backend.resolve_office(&put.office));
+        call.read_barrier(None).await?;
+        let (world, office) = (call.query.world(), call.resolve_office(&put.office));
         put.scanner = world.directory.window_typed(&office, &put.number).and_then(|old| old.scanner.clone());
     } else if put.scanner.is_some() {
-        backend.require_level(&context, level::INTAKE).await?;
+        call.require_level(level::INTAKE).await?;
     }
     let command = Command::PutWindow(put);
-    let (meta, version) = backend.directory_command(&context, request, command).await?;
-    let hindered_bookings =
-        backend.hindered_after(&context, meta.as_ref(), BookingScope::Office(&office)).await;
+    let (meta, version) = call.directory_command(command).await?;
+    let hindered_bookings = call.hindered_after(meta.as_ref(), BookingScope::Office(&office)).await;
     Ok(v1::PutWindowResponse { meta, version, hindered_bookings })
 }
 
 async fn remove_window(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::RemoveWindowRequest,
-) -> Result<v1::RemoveWindowResponse, Failure> {
-    let office = backend.resolve_office(&message.office);
+) -> Result<v1::RemoveWindowResponse> {
+    let office = call.resolve_office(&message.office);
     let command = Command::RemoveWindow { office: message.office, number: message.number };
-    let (meta, version) = backend.directory_command(&context, request, command).await?;
-    let hindered_bookings =
-        backend.hindered_after(&context, meta.as_ref(), BookingScope::Office(&office)).await;
+    let (meta, version) = call.directory_command(command).await?;
+    let hindered_bookings = call.hindered_after(meta.as_ref(), BookingScope::Office(&office)).await;
     Ok(v1::RemoveWindowResponse { meta, version, hindered_bookings })
 }
 
-async fn put_person(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::PutPersonRequest,
-) -> Result<v1::PutPersonResponse, Failure> {
+async fn put_person(call: NodeWrite, message: v1::PutPersonRequest) -> Result<v1::PutPersonResponse> {
     let keeps_position = message.person.as_ref().is_some_and(|person| person.position.is_none());
     let mut person = convert::person_from(message.person)?;
     if keeps_position {
         // Released clients do not know the position, and must not erase it.
-        backend.read_barrier(&context, None).await?;
-        let old = backend
+        call.read_barrier(None).await?;
+        let old = call
             .query
             .world()
             .directory
@@ -318,74 +284,69 @@ async fn put_person(
             Position { post: old.post, ..Position::default() }
         };
     } else if person.position != Position::default() {
-        backend.require_level(&context, level::SERVICES).await?;
+        call.require_level(level::SERVICES).await?;
     }
     // A leader that runs an older release could not decode a newer role.
-    backend.require_level(&context, person.role.level()).await?;
+    call.require_level(person.role.level()).await?;
     let command = Command::PutPerson(person);
-    let (meta, version) = backend.directory_command(&context, request, command).await?;
+    let (meta, version) = call.directory_command(command).await?;
     Ok(v1::PutPersonResponse { meta, version })
 }
 
 async fn remove_person(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     mut message: v1::RemovePersonRequest,
-) -> Result<v1::RemovePersonResponse, Failure> {
-    message.person_id = backend.resolve_person(&message.person_id);
+) -> Result<v1::RemovePersonResponse> {
+    message.person_id = call.resolve_person(&message.person_id);
     let command = Command::RemovePerson { id: message.person_id.clone() };
     // The version is checked before the account is closed. A missing person is not checked, because an
     // earlier attempt of this request may have removed them.
-    if request.seen_version != 0 {
-        let (parts, version) = (command.parts(), request.seen_version);
-        backend.read_barrier(&context, None).await?;
-        if backend.query.world().directory.person(&message.person_id).is_some() {
-            let read = || backend.query.snapshot()?.directory_entry(&parts, version);
-            backend.expect_unchanged(&backend.blocking_read(read)?.seen, &parts, version)?;
+    if call.request.seen_version != 0 {
+        let (parts, version) = (command.parts(), call.request.seen_version);
+        call.read_barrier(None).await?;
+        if call.query.world().directory.person(&message.person_id).is_some() {
+            let read = || call.query.snapshot()?.directory_entry(&parts, version);
+            call.expect_unchanged(&call.blocking_read(read)?.seen, &parts, version)?;
         }
     }
-    backend.close_account(&context, &request, &message.person_id).await?;
-    let (meta, version) = backend.directory_command(&context, request, command).await?;
+    call.close_account(&call.request, &message.person_id).await?;
+    let (meta, version) = call.directory_command(command).await?;
     Ok(v1::RemovePersonResponse { meta, version })
 }
 
 async fn put_queue_settings(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::PutQueueSettingsRequest,
-) -> Result<v1::PutQueueSettingsResponse, Failure> {
-    let office = backend.resolve_office(message.settings.as_ref().map_or("", |settings| &settings.office));
+) -> Result<v1::PutQueueSettingsResponse> {
+    let office = call.resolve_office(message.settings.as_ref().map_or("", |settings| &settings.office));
     let mut settings = message.settings;
     if let Some(settings) = &mut settings {
-        backend.read_barrier(&context, None).await?;
-        let directory = backend.query.world().directory.clone();
+        call.read_barrier(None).await?;
+        let directory = call.query.world().directory.clone();
         queue::settings::retain_unknown(settings, directory.queue_settings(&office));
     }
     let command = queue::settings::command(settings)?;
-    let (meta, version) = backend.directory_command(&context, request, command).await?;
-    let hindered_bookings =
-        backend.hindered_after(&context, meta.as_ref(), BookingScope::Office(&office)).await;
+    let (meta, version) = call.directory_command(command).await?;
+    let hindered_bookings = call.hindered_after(meta.as_ref(), BookingScope::Office(&office)).await;
     Ok(v1::PutQueueSettingsResponse { meta, version, hindered_bookings })
 }
 
 async fn get_queue_settings(
-    backend: Arc<Backend>,
-    context: CallContext,
+    call: ReadCall,
     message: v1::GetQueueSettingsRequest,
-) -> Result<v1::GetQueueSettingsResponse, Failure> {
+) -> Result<v1::GetQueueSettingsResponse> {
     required("office", &message.office)?;
-    let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, directory) = call.directory_with_meta();
     let office =
         directory.office_typed(&message.office).ok_or_else(|| unknown(&directory, &message.office))?;
-    backend.check_device(&context, &office.code)?;
+    call.check_device(&office.code)?;
     let (own, special) = (directory.queue_settings(&office.code), directory.special_days(&office.code));
-    let catalogue = backend.query.world().catalogue.clone();
+    let catalogue = call.query.world().catalogue.clone();
     let days = queue::settings::days_from(&message.days)?;
-    let tried = backend.preview_directory(&office.code, message.settings, "")?;
-    let timetable = tried.timetable(&office.code, &catalogue, backend.platform.level());
-    let today = local_date(backend.query.applied().1, office.utc_offset_minutes);
+    let tried = call.preview_directory(&office.code, message.settings, "")?;
+    let timetable = tried.timetable(&office.code, &catalogue, call.platform.level());
+    let today = local_date(call.query.applied().1, office.utc_offset_minutes);
     Ok(v1::GetQueueSettingsResponse {
         meta,
         settings: Some(queue::settings::to_proto(&office.code, own, special)),
@@ -395,35 +356,29 @@ async fn get_queue_settings(
     })
 }
 
-async fn get_office(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::GetOfficeRequest,
-) -> Result<v1::GetOfficeResponse, Failure> {
+async fn get_office(call: ReadCall, message: v1::GetOfficeRequest) -> Result<v1::GetOfficeResponse> {
     required("code", &message.code)?;
-    let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, directory) = call.directory_with_meta();
     let office = directory.office_typed(&message.code).ok_or_else(|| unknown(&directory, &message.code))?;
-    backend.check_device(&context, &office.code)?;
+    call.check_device(&office.code)?;
     Ok(v1::GetOfficeResponse {
         meta,
         office: Some(convert::office(office)),
         windows: directory
             .windows(&office.code)
-            .map(|one| convert::window(one, context.caller().kind))
+            .map(|one| convert::window(one, call.caller().kind))
             .collect(),
         version: directory.version(),
     })
 }
 
-async fn list_offices(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::ListOfficesRequest,
-) -> Result<v1::ListOfficesResponse, Failure> {
-    let page = backend.page(&context, message.page_size, PAGE, b"", &message.page_token)?;
-    let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
-    let offices = directory.offices().filter(|office| sees_office(&context, &directory, &office.code));
-    let (found, next_page_token) = backend.page_by_text(&context, &page, b"", offices, |office| &office.code);
+async fn list_offices(call: ReadCall, message: v1::ListOfficesRequest) -> Result<v1::ListOfficesResponse> {
+    let page = call.page(message.page_size, PAGE, b"", &message.page_token)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, directory) = call.directory_with_meta();
+    let offices = directory.offices().filter(|office| sees_office(&call.context, &directory, &office.code));
+    let (found, next_page_token) = call.page_by_text(&page, b"", offices, |office| &office.code);
     Ok(v1::ListOfficesResponse {
         meta,
         offices: found.into_iter().map(convert::office).collect(),
@@ -432,62 +387,54 @@ async fn list_offices(
     })
 }
 
-async fn list_windows(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::ListWindowsRequest,
-) -> Result<v1::ListWindowsResponse, Failure> {
+async fn list_windows(call: ReadCall, message: v1::ListWindowsRequest) -> Result<v1::ListWindowsResponse> {
     if !message.workstations.is_empty() {
-        let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
-        backend.expect_admin_or_auditor(&context)?;
+        let call = call.read_barrier(message.read.as_ref()).await?;
+        let (meta, directory) = call.directory_with_meta();
+        call.expect_admin_or_auditor()?;
         let named = std::collections::BTreeSet::from_iter(&message.workstations)
             .into_iter()
             .filter_map(|name| directory.window_of(name));
-        let own = named.filter(|one| sees_office(&context, &directory, &one.office));
+        let own = named.filter(|one| sees_office(&call.context, &directory, &one.office));
         return Ok(v1::ListWindowsResponse {
             meta,
-            windows: own.map(|one| convert::window(one, context.caller().kind)).collect(),
+            windows: own.map(|one| convert::window(one, call.caller().kind)).collect(),
             version: directory.version(),
         });
     }
     required("office", &message.office)?;
-    let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, directory) = call.directory_with_meta();
     let office =
         directory.office_typed(&message.office).ok_or_else(|| unknown(&directory, &message.office))?;
-    backend.check_device(&context, &office.code)?;
+    call.check_device(&office.code)?;
     let windows =
-        directory.windows(&office.code).map(|one| convert::window(one, context.caller().kind)).collect();
+        directory.windows(&office.code).map(|one| convert::window(one, call.caller().kind)).collect();
     Ok(v1::ListWindowsResponse { meta, windows, version: directory.version() })
 }
 
-async fn get_person(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::GetPersonRequest,
-) -> Result<v1::GetPersonResponse, Failure> {
+async fn get_person(call: ReadCall, message: v1::GetPersonRequest) -> Result<v1::GetPersonResponse> {
     required("person_id", &message.person_id)?;
-    let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, directory) = call.directory_with_meta();
     let person =
         directory.person_typed(&message.person_id).ok_or_else(|| unknown(&directory, &message.person_id))?;
     let version = directory.version();
     Ok(v1::GetPersonResponse { meta, person: Some(convert::person(person)), version })
 }
 
-async fn list_people(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::ListPeopleRequest,
-) -> Result<v1::ListPeopleResponse, Failure> {
+async fn list_people(call: ReadCall, message: v1::ListPeopleRequest) -> Result<v1::ListPeopleResponse> {
     let filter = message.office.as_bytes();
-    let page = backend.page(&context, message.page_size, PAGE, filter, &message.page_token)?;
-    let (meta, directory) = backend.directory_at(&context, message.read.as_ref()).await?;
+    let page = call.page(message.page_size, PAGE, filter, &message.page_token)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, directory) = call.directory_with_meta();
     let office = match message.office.as_str() {
         "" => None,
         typed => Some(directory.office_typed(typed).ok_or_else(|| unknown(&directory, typed))?),
     };
     let people =
         directory.people().filter(|person| office.is_none_or(|office| person.offices.contains(&office.code)));
-    let (found, next_page_token) = backend.page_by_text(&context, &page, filter, people, |person| &person.id);
+    let (found, next_page_token) = call.page_by_text(&page, filter, people, |person| &person.id);
     Ok(v1::ListPeopleResponse {
         meta,
         people: found.into_iter().map(convert::person).collect(),
@@ -497,7 +444,7 @@ async fn list_people(
 }
 
 /// Refuses to remove an office that owns or holds a case, because nobody could reach that case afterwards.
-pub(crate) fn expect_no_cases(backend: &NodeBackend, office: &str) -> Result<(), Failure> {
+pub(crate) fn expect_no_cases(backend: &NodeBackend, office: &str) -> Result<()> {
     for filter in
         [CaseFilter::Office(office.to_owned()), CaseFilter::Held { office: office.to_owned(), state: None }]
     {

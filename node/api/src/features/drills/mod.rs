@@ -1,7 +1,9 @@
 //! Handlers of `okno.v1.DrillService`, which stores the canary records of live drills (R-O2).
 
 use crate::{
-    backend::WriteRequest, failure::Failure, middleware::CallContext, node_backend::NodeBackend, rpc::Routes,
+    call::{NodeRead, NodeWrite},
+    failure::Result,
+    rpc::Routes,
     wire::timestamp,
 };
 use okno_domain::{
@@ -9,33 +11,23 @@ use okno_domain::{
     entity::Entity,
 };
 use okno_proto::v1;
-use std::sync::Arc;
 
 pub fn routes(routes: &mut Routes) {
     routes.online().write(write_canary).unary(get_canary);
 }
 
-async fn write_canary(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::WriteCanaryRequest,
-) -> Result<v1::WriteCanaryResponse, Failure> {
+async fn write_canary(call: NodeWrite, message: v1::WriteCanaryRequest) -> Result<v1::WriteCanaryResponse> {
     let v1::WriteCanaryRequest { run, number, last, .. } = message;
     let command = canary::Command::Write(canary::Record { run, number, last });
-    let ((), meta) = backend.command_to::<Canary>(&context, request, Canary::entity(), command).await?;
+    let ((), meta) = call.command_to::<Canary>(Canary::entity(), command).await?;
     Ok(v1::WriteCanaryResponse { meta })
 }
 
-async fn get_canary(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::GetCanaryRequest,
-) -> Result<v1::GetCanaryResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let meta = backend.read_meta();
-    let found = backend.query.snapshot().and_then(|view| view.entity::<Canary>(canary::ENTITY_ID));
-    let Some(read) = found.map_err(|error| backend.storage_failure(error))? else {
+async fn get_canary(call: NodeRead, message: v1::GetCanaryRequest) -> Result<v1::GetCanaryResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let meta = call.read_meta();
+    let found = call.query.snapshot().and_then(|view| view.entity::<Canary>(canary::ENTITY_ID));
+    let Some(read) = found.map_err(|error| call.storage_failure(error))? else {
         return Ok(v1::GetCanaryResponse { meta, ..Default::default() });
     };
     let root = read.value.root();

@@ -5,8 +5,8 @@
 use crate::{
     access::scope::Scope,
     backend::Backend,
-    failure::{Failure, Language},
-    middleware::CallContext,
+    call::{Call, NodeRead},
+    failure::{Failure, Language, Result},
     node_backend::NodeBackend,
     rpc::Routes,
     wire::timestamp,
@@ -54,25 +54,27 @@ fn now_ms(backend: &Backend) -> i64 {
 
 /// Returns the offices whose warnings the caller may see. Warnings name officers, so only those responsible
 /// for an office or the region may see them.
-fn scope(backend: &Backend, context: &CallContext) -> Result<Scope, Failure> {
-    if context.caller().kind != identity::Kind::Operator {
+fn scope(call: &Call) -> Result<Scope> {
+    if call.caller().kind != identity::Kind::Operator {
         return Ok(Scope::All);
     }
-    match backend.query.world().directory.person(&context.caller().id) {
+    match call.query.world().directory.person(&call.caller().id) {
         Some(person) if person.role == Role::Head => {
-            Ok(Scope::Offices(person.offices.clone()).through(context.through_office()))
+            Ok(Scope::Offices(person.offices.clone()).through(call.context.through_office()))
         }
-        Some(person) if person.role == Role::Director => Ok(Scope::All.through(context.through_office())),
+        Some(person) if person.role == Role::Director => {
+            Ok(Scope::All.through(call.context.through_office()))
+        }
         Some(person) if matches!(person.role, Role::Administrator | Role::Auditor) => Ok(Scope::All),
         _ => {
-            backend.record_denial(context, "ACCESS_DENIED");
+            call.record_denial("ACCESS_DENIED");
             let (ru, en) = ("Признаки проблем видят руководители", "signs of trouble are for heads");
             Err(Failure::refused(RefusalClass::PermissionDenied, "ACCESS_DENIED", ru, en))
         }
     }
 }
 
-fn compute(backend: &Backend, view: &View, now_ms: i64) -> Result<Vec<EarlyWarning>, Failure> {
+fn compute(backend: &Backend, view: &View, now_ms: i64) -> Result<Vec<EarlyWarning>> {
     let world = backend.query.world();
     let watch = |office: &Office| {
         // For a day outside the loaded calendars, Monday to Friday count as working days.
@@ -134,7 +136,7 @@ async fn cached(
     backend: &Arc<NodeBackend>,
     cache: Arc<Mutex<Option<Arc<CachedWarnings>>>>,
     fresh: bool,
-) -> Result<Arc<CachedWarnings>, Failure> {
+) -> Result<Arc<CachedWarnings>> {
     let mut cache = cache.lock_owned().await;
     if let Some(cached) = cache.as_ref().filter(|cached| !fresh && cached.until > Instant::now()) {
         return Ok(cached.clone());
@@ -151,7 +153,7 @@ async fn cached(
     backend.reports.run(work).await
 }
 
-fn queue_warnings(backend: &Backend, scope: &Scope) -> Result<Vec<EarlyWarning>, Failure> {
+fn queue_warnings(backend: &Backend, scope: &Scope) -> Result<Vec<EarlyWarning>> {
     let (world, now_ms) = (backend.query.world(), now_ms(backend));
     backend.blocking_read(|| {
         let mut warnings = Vec::new();
@@ -173,11 +175,7 @@ fn queue_warnings(backend: &Backend, scope: &Scope) -> Result<Vec<EarlyWarning>,
     })
 }
 
-fn to_proto(
-    backend: &Backend,
-    warnings: &[&EarlyWarning],
-    english: bool,
-) -> Result<Vec<v1::TroubleSign>, Failure> {
+fn to_proto(backend: &Backend, warnings: &[&EarlyWarning], english: bool) -> Result<Vec<v1::TroubleSign>> {
     let world = backend.query.world();
     let localized = |localized: &WarningText| if english { &localized.en } else { &localized.ru }.clone();
     backend.blocking_read(|| {
@@ -234,21 +232,21 @@ pub fn routes(routes: &mut Routes) {
 }
 
 async fn list_signs(
-    (backend, cache): (Arc<NodeBackend>, Cache),
-    context: CallContext,
+    call: NodeRead,
+    cache: Cache,
     message: v1::ListSignsRequest,
-) -> Result<v1::ListSignsResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let meta = backend.read_meta();
-    let mut scope = scope(&backend, &context)?;
+) -> Result<v1::ListSignsResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let meta = call.read_meta();
+    let mut scope = scope(&call)?;
     if !message.office.is_empty() {
-        let office = backend.resolve_office(&message.office);
-        backend.expect_office(&context, &office).await?;
-        backend.check_office(&context, &office)?;
+        let office = call.resolve_office(&message.office);
+        call.expect_office(&office).await?;
+        call.check_office(&office)?;
         scope = Scope::Offices(vec![office]);
     }
-    let found = cached(&backend, cache, message.fresh).await?;
-    let queues = queue_warnings(&backend, &scope)?;
+    let found = cached(&call.node, cache, message.fresh).await?;
+    let queues = queue_warnings(&call, &scope)?;
     // An office's warning is omitted if the same warning is reported for the whole region.
     let is_regional = |warning: &EarlyWarning| {
         found
@@ -268,9 +266,9 @@ async fn list_signs(
     warnings.sort_by_key(|warning| (warning.kind, std::cmp::Reverse(warning.cases_total)));
     let total = u32::try_from(warnings.len()).unwrap_or(u32::MAX);
     warnings.truncate(WARNINGS_MAX);
-    let mut warnings = to_proto(&backend, &warnings, context.language == Language::English)?;
+    let mut warnings = to_proto(&call, &warnings, call.context.language == Language::English)?;
     // An administrator sees the number of cases, but not the cases themselves.
-    if Scope::of(context.caller().kind, &context.caller().id, &backend.query.world().directory).is_err() {
+    if Scope::of(call.caller().kind, &call.caller().id, &call.query.world().directory).is_err() {
         warnings.iter_mut().for_each(|warning| warning.cases.clear());
     }
     Ok(v1::ListSignsResponse { meta, signs: warnings, total, found_at: timestamp(found.at_ms) })

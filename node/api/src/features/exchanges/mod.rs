@@ -2,12 +2,11 @@
 //! responses it receives (R-I2, R-C11).
 
 use crate::{
-    backend::{Backend, WriteRequest, unexpected_reply},
-    failure::Failure,
+    backend::unexpected_reply,
+    call::{NodeRead, ReadCall, WriteCall},
+    failure::{Failure, Result},
     features::{channels, notices},
     lookup::{body_expired, case_ref},
-    middleware::CallContext,
-    node_backend::NodeBackend,
     rpc::Routes,
     wire::{self, required, timestamp},
 };
@@ -20,21 +19,18 @@ use okno_domain::{
     registry::{AnyCommand, AnyReply},
 };
 use okno_proto::v1;
-use std::sync::Arc;
 
 /// The maximum number of bodies in one `AskChannels` call, which equals the maximum number of requests in a
 /// process.
 const BODIES_MAX: usize = 16;
 
-impl Backend {
+impl WriteCall {
     async fn request_command(
         &self,
-        context: &CallContext,
-        request: WriteRequest,
         target: EntityRef,
         command: Command,
-    ) -> Result<(u32, String, Option<v1::WriteMeta>), Failure> {
-        match self.command(context, request, target, AnyCommand::Case(command)).await? {
+    ) -> Result<(u32, String, Option<v1::WriteMeta>)> {
+        match self.command(target, AnyCommand::Case(command)).await? {
             (AnyReply::Case(Reply::Asked { asking, state }), meta) => {
                 Ok((asking, state.name().to_owned(), meta))
             }
@@ -43,7 +39,7 @@ impl Backend {
     }
 }
 
-fn bodies_from(bodies: Vec<v1::AskBody>) -> Result<Vec<RequestBody>, Failure> {
+fn bodies_from(bodies: Vec<v1::AskBody>) -> Result<Vec<RequestBody>> {
     if bodies.len() > BODIES_MAX {
         return Err(Failure::Refused(refuse(CALL_TOO_LARGE).with("items", format!("at most {BODIES_MAX}"))));
     }
@@ -95,39 +91,28 @@ pub fn routes(routes: &mut Routes) {
     routes.online().unary(get_message_body);
 }
 
-async fn ask_channels(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::AskChannelsRequest,
-) -> Result<v1::AskChannelsResponse, Failure> {
+async fn ask_channels(call: WriteCall, message: v1::AskChannelsRequest) -> Result<v1::AskChannelsResponse> {
     let target = case_ref(&message.case_id)?;
     required("code", &message.code)?;
     let command = Command::Ask { code: message.code, bodies: bodies_from(message.bodies)? };
-    let (asking, state, meta) = backend.request_command(&context, request, target, command).await?;
+    let (asking, state, meta) = call.request_command(target, command).await?;
     Ok(v1::AskChannelsResponse { asking, state, meta })
 }
 
-async fn give_up_ask(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::GiveUpAskRequest,
-) -> Result<v1::GiveUpAskResponse, Failure> {
+async fn give_up_ask(call: WriteCall, message: v1::GiveUpAskRequest) -> Result<v1::GiveUpAskResponse> {
     let target = case_ref(&message.case_id)?;
     let command = Command::GiveUpAsk { asking: message.asking };
-    let (_, state, meta) = backend.request_command(&context, request, target, command).await?;
+    let (_, state, meta) = call.request_command(target, command).await?;
     Ok(v1::GiveUpAskResponse { state, meta })
 }
 
 async fn list_exchanges(
-    backend: Arc<Backend>,
-    context: CallContext,
+    call: ReadCall,
     message: v1::ListExchangesRequest,
-) -> Result<v1::ListExchangesResponse, Failure> {
+) -> Result<v1::ListExchangesResponse> {
     let id = case_ref(&message.case_id)?.id;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let read = backend.readable_case(&context, &id)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let read = call.readable_case(&id)?;
     let case = &read.value;
     let askings = case.request_groups().map(|asking| v1::CaseAsking {
         number: asking.number,
@@ -153,19 +138,18 @@ async fn list_exchanges(
         askings: askings.collect(),
         exchanges: case.exchanges().map(exchange).collect(),
         letters: letters.collect(),
-        meta: backend.read_meta_at(read.applied_index),
+        meta: call.read_meta_at(read.applied_index),
     })
 }
 
 async fn get_message_body(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::GetMessageBodyRequest,
-) -> Result<v1::GetMessageBodyResponse, Failure> {
+) -> Result<v1::GetMessageBodyResponse> {
     let id = case_ref(&message.case_id)?.id;
     let wanted = channels::convert::body_from("body", message.body)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let read = backend.readable_case(&context, &id)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let read = call.readable_case(&id)?;
     if !bodies_of(&read.value).any(|own| *own == wanted) {
         return Err(Failure::field(
             "body",
@@ -174,10 +158,10 @@ async fn get_message_body(
         ));
     }
     // A body that does not match its hash is corrupt, and reading it quarantines the node.
-    let body = backend.body_bytes(&wanted)?.ok_or_else(body_expired)?;
+    let body = call.body_bytes(&wanted)?.ok_or_else(body_expired)?;
     Ok(v1::GetMessageBodyResponse {
         body,
         sha256: Bytes::copy_from_slice(&wanted.sha256),
-        meta: backend.read_meta_at(read.applied_index),
+        meta: call.read_meta_at(read.applied_index),
     })
 }

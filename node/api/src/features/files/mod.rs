@@ -3,18 +3,17 @@
 pub(crate) mod readers;
 
 use crate::{
-    backend::{Backend, WriteRequest},
+    backend::WriteRequest,
     blobs::{FileInfo, RangeReader, id_of},
-    failure::{Failure, Language},
+    call::{Call, NodeCall, ReadCall},
+    failure::{Failure, Language, Result},
     features::authority,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     rpc::Routes,
     wire::{file_ref, timestamp},
 };
 use okno_domain::file::{FileId, Media};
 use okno_proto::v1;
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 use tokio::{sync::mpsc, time::timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
@@ -27,20 +26,11 @@ const SEND_TIMEOUT: Duration = Duration::from_secs(120);
 
 type ContentItem = Result<v1::GetFileContentResponse, Status>;
 
-async fn known(
-    backend: &Arc<Backend>,
-    context: &CallContext,
-    (id, read, carried): (&str, Option<&v1::ReadOptions>, Option<v1::CarriedMessage>),
-    case: &str,
-) -> Result<FileInfo, Failure> {
-    let id = FileId(id_of(id)?);
-    backend.read_barrier(context, read).await?;
+async fn known(call: &Call, id: FileId, carried: Option<v1::CarriedMessage>, case: &str) -> Result<FileInfo> {
     match carried {
-        Some(carried) => backend.leased_attachment(context, id, carried).await,
-        None if !case.is_empty() && authority::is_staff(backend, context) => {
-            backend.authority_file(context, id, case)
-        }
-        None => backend.file_downloadable(context, id, case).await,
+        Some(carried) => call.leased_attachment(id, carried).await,
+        None if !case.is_empty() && authority::is_staff(call) => call.authority_file(id, case),
+        None => call.file_downloadable(id, case).await,
     }
 }
 
@@ -75,53 +65,41 @@ pub fn routes(routes: &mut Routes) {
     routes.online().unary(get_files_status);
 }
 
-async fn upload_piece(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::UploadPieceRequest,
-) -> Result<v1::UploadPieceResponse, Failure> {
-    let received = backend.upload_piece(&context, message).await?;
-    Ok(v1::UploadPieceResponse { received, served_by: backend.node_id })
+async fn upload_piece(call: Call, message: v1::UploadPieceRequest) -> Result<v1::UploadPieceResponse> {
+    let received = call.upload_piece(message).await?;
+    Ok(v1::UploadPieceResponse { received, served_by: call.node_id })
 }
 
-async fn finish_upload(
-    backend: Arc<Backend>,
-    context: CallContext,
-    mut message: v1::FinishUploadRequest,
-) -> Result<v1::FinishUploadResponse, Failure> {
+async fn finish_upload(call: Call, mut message: v1::FinishUploadRequest) -> Result<v1::FinishUploadResponse> {
     // Storing a file is idempotent, so the request id is not recorded.
     let meta = message.meta.take();
-    WriteRequest::of(&context, meta, &message)?;
+    WriteRequest::of(&call.context, meta, &message)?;
     if message.preview {
         return Ok(v1::FinishUploadResponse {
-            first_page: backend.preview_upload(&context, message).await?.into(),
+            first_page: call.preview_upload(message).await?.into(),
             ..Default::default()
         });
     }
-    let (file, index) = backend.finish_upload(&context, message).await?;
+    let (file, index) = call.finish_upload(message).await?;
     Ok(v1::FinishUploadResponse {
-        meta: backend.write_meta(index),
+        meta: call.write_meta(index),
         file: Some(file_ref(&file)),
         ..Default::default()
     })
 }
 
-async fn get_file(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::GetFileRequest,
-) -> Result<v1::GetFileResponse, Failure> {
-    let known =
-        known(&backend, &context, (&message.id, message.read.as_ref(), message.carried), &message.case_id)
-            .await?;
+async fn get_file(call: ReadCall, message: v1::GetFileRequest) -> Result<v1::GetFileResponse> {
+    let id = FileId(id_of(&message.id)?);
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let known = known(&call, id, message.carried, &message.case_id).await?;
     let extras = if message.with_extras && known.file.media == Media::Pdf {
-        Some(backend.extras_of(&context, known.file.id).await?)
+        Some(call.extras_of(known.file.id).await?)
     } else {
         None
     };
     Ok(v1::GetFileResponse {
         extras,
-        meta: backend.read_meta(),
+        meta: call.read_meta(),
         file: Some(file_ref(&known.file)),
         goes_at: known.until_ms.and_then(timestamp),
         holders: known.holders,
@@ -129,41 +107,43 @@ async fn get_file(
 }
 
 async fn get_file_content(
-    backend: Arc<Backend>,
-    context: CallContext,
+    call: ReadCall,
     message: v1::GetFileContentRequest,
-) -> Result<ReceiverStream<ContentItem>, Failure> {
-    let known = match &message.parked {
-        Some(letter) => backend.parked_file(&context, &message.id, letter).await?,
+) -> Result<ReceiverStream<ContentItem>> {
+    let (known, call) = match &message.parked {
+        Some(letter) => {
+            let call = call.before_barrier().clone();
+            (call.parked_file(&message.id, letter).await?, call)
+        }
         None => {
-            let named = (message.id.as_str(), message.read.as_ref(), message.carried);
-            known(&backend, &context, named, &message.case_id).await?
+            let id = FileId(id_of(&message.id)?);
+            let call = call.read_barrier(message.read.as_ref()).await?;
+            (known(&call, id, message.carried, &message.case_id).await?, call)
         }
     };
     let (file, id) = (Some(file_ref(&known.file)), known.file.id);
-    let content = RangeReader::new(backend.clone(), known, message.offset, message.length)?;
-    backend.record_file_read(&context, id)?;
+    let content = RangeReader::new(call.backend.clone(), known, message.offset, message.length)?;
+    call.record_file_read(id)?;
     // One slot is reserved for the error that explains why a stream was cut off.
     let (to, stream) = mpsc::channel(3);
     let last = to.clone().try_reserve_owned().map_err(|_| crate::backend::unexpected_reply())?;
     drop(to.try_send(Ok(v1::GetFileContentResponse { file, offset: message.offset, ..Default::default() })));
     tokio::spawn(async move {
-        let cut = match backend.stop.run_until_cancelled(send(content, &to, context.language)).await {
+        let cut = match call.stop.run_until_cancelled(send(content, &to, call.context.language)).await {
             Some(Some(())) => return,
             Some(None) => {
                 Failure::exhausted("WATCH_TOO_SLOW", "nothing was taken: go on behind what has come")
             }
             None => Failure::not_applied("NODE_STOPPING", Duration::ZERO, "go on at another node"),
         };
-        last.send(Err(cut.status(context.language)));
+        last.send(Err(cut.status(call.context.language)));
     });
     Ok(ReceiverStream::new(stream))
 }
 
 async fn get_files_status(
-    backend: Arc<NodeBackend>,
-    _: CallContext,
+    call: NodeCall,
     _: v1::GetFilesStatusRequest,
-) -> Result<v1::GetFilesStatusResponse, Failure> {
-    Ok(backend.files.status(backend.node_id))
+) -> Result<v1::GetFilesStatusResponse> {
+    Ok(call.files.status(call.node_id))
 }

@@ -1,11 +1,10 @@
 //! The files that authorities' staff and connectors reach through a set or a message.
 
 use crate::{
-    backend::Backend,
     blobs::known::{FileInfo, in_transit, not_here, unknown},
-    failure::Failure,
+    call::Call,
+    failure::{Failure, Result},
     features::{authority, channels, connectors},
-    middleware::CallContext,
     node_backend::NodeBackend,
 };
 use okno_domain::{
@@ -15,18 +14,12 @@ use okno_domain::{
 use okno_infra::identity::Kind;
 use okno_proto::v1;
 use okno_runtime::channels::{LeaderRequest, LeaderResponse};
-use std::sync::Arc;
 
-impl Backend {
+impl Call {
     /// Returns the metadata of a file of the set that the caller's authority has in this case.
-    pub(crate) fn authority_file(
-        &self,
-        context: &CallContext,
-        id: FileId,
-        case: &str,
-    ) -> Result<FileInfo, Failure> {
-        if !authority::set_files(self, context, case)?.contains(&id) {
-            self.record_denial(context, "FILE_UNKNOWN");
+    pub(crate) fn authority_file(&self, id: FileId, case: &str) -> Result<FileInfo> {
+        if !authority::set_files(self, case)?.contains(&id) {
+            self.record_denial("FILE_UNKNOWN");
             return Err(unknown());
         }
         match self.file_info(&id.0).map_err(|error| self.storage_failure(error))? {
@@ -39,17 +32,12 @@ impl Backend {
     /// Returns the metadata of an attachment of a message that the calling connector has leased (R-I1). The
     /// message body must contain the file's id, and the office of the message's case must be a reader of the
     /// file.
-    pub async fn leased_attachment(
-        self: &Arc<Self>,
-        context: &CallContext,
-        id: FileId,
-        carried: v1::CarriedMessage,
-    ) -> Result<FileInfo, Failure> {
+    pub async fn leased_attachment(&self, id: FileId, carried: v1::CarriedMessage) -> Result<FileInfo> {
         let denied = || {
-            self.record_denial(context, "FILE_UNKNOWN");
+            self.record_denial("FILE_UNKNOWN");
             unknown()
         };
-        if context.caller().kind != Kind::Connector {
+        if self.caller().kind != Kind::Connector {
             return Err(Failure::field("carried", "только для программ обмена", "only for connectors"));
         }
         let v1::CarriedMessage { channel, message_id, token } = carried;
@@ -58,15 +46,15 @@ impl Backend {
             channels::convert::delivered_from(vec![v1::DeliveryName { message_id, token }])?.swap_remove(0);
         let request = LeaderRequest::Holds {
             channel: channel.clone(),
-            connector: context.caller().id.to_string(),
+            connector: self.caller().id.to_string(),
             delivery,
         };
         let node = NodeBackend::of(self).ok_or_else(not_here)?;
         let LeaderResponse::Holds(Ok(sequence)) = node.query_leader(request).await? else {
             return Err(denied());
         };
-        self.read_barrier(context, None).await?;
-        self.wait_for_readers(context, id).await?;
+        self.read_barrier(None).await?;
+        self.wait_for_readers(id).await?;
         let found = || {
             let view = self.query.snapshot()?;
             let Some(message) = view.channel_message(&channel, sequence)? else { return Ok(None) };
@@ -77,7 +65,7 @@ impl Backend {
         };
         match found().map_err(|error| self.storage_failure(error))? {
             Some((office, Some(known))) if known.readers.contains(&office) => {
-                context.audit.access_granted();
+                self.context.audit.access_granted();
                 Ok(known)
             }
             // The office has not uploaded the file yet. Report a temporary failure rather than a refusal, so
@@ -94,16 +82,11 @@ impl Backend {
     }
 
     /// Returns the metadata of a file of a parked inbound message that the calling connector checks again.
-    pub(crate) async fn parked_file(
-        self: &Arc<Self>,
-        context: &CallContext,
-        id: &str,
-        letter: &v1::ParkedLetterName,
-    ) -> Result<FileInfo, Failure> {
-        let id = connectors::parked::held_file(self, context, id, letter).await?;
+    pub(crate) async fn parked_file(&self, id: &str, letter: &v1::ParkedLetterName) -> Result<FileInfo> {
+        let id = connectors::parked::held_file(self, id, letter).await?;
         let known =
             self.file_info(&id.0).map_err(|error| self.storage_failure(error))?.ok_or_else(unknown)?;
-        context.audit.access_granted();
+        self.context.audit.access_granted();
         Ok(known)
     }
 }

@@ -1,12 +1,15 @@
 //! The answers on a printed application, and the preview of an application with made-up data.
 
 use super::sheets;
-use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
+use crate::{
+    backend::Backend,
+    call::NodeRead,
+    failure::{Failure, Result},
+};
 use okno_application::{Answers, Problem};
 use okno_domain::case::Case;
 use okno_proto::v1;
 use okno_templates::{Form, data, examples};
-use std::sync::Arc;
 
 /// The maximum number of made-up parties in a preview.
 const EXAMPLE_PARTIES_MAX: usize = 10;
@@ -55,7 +58,7 @@ impl Application {
 
 impl Backend {
     /// Returns a case's answers with the form that they were given to. Both are empty if it has none.
-    pub(crate) fn application_of(&self, case: &Case) -> Result<Application, Failure> {
+    pub(crate) fn application_of(&self, case: &Case) -> Result<Application> {
         let Some((edition, answers)) = self.case_answers(case)? else { return Ok(Application::default()) };
         let world = self.query.world();
         let service = world.catalogue.edition(&case.head().service, edition.number);
@@ -75,12 +78,11 @@ fn invalid(field: &str, problem: &Problem) -> Failure {
 /// Renders the application of a definition. Only its form must be valid, so that an unfinished service can be
 /// tried.
 pub(crate) async fn preview(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::PreviewApplicationRequest,
-) -> Result<v1::PreviewApplicationResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    backend.expect_service_editor(&context)?;
+) -> Result<v1::PreviewApplicationResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    call.expect_service_editor()?;
     let definition = message.definition.unwrap_or_default();
     let form = okno_application::Form::parse(&definition.form_json).map_err(|problems| {
         invalid("definition.form_json", &problems.into_iter().next().unwrap_or_default())
@@ -90,7 +92,7 @@ pub(crate) async fn preview(
         json => okno_application::parse_answers(json).map_err(|problem| invalid("answers_json", &problem))?,
     };
     let russian = |text: Option<v1::Text>| text.unwrap_or_default().ru;
-    let (draft, world) = (definition.service.unwrap_or_default(), backend.query.world());
+    let (draft, world) = (definition.service.unwrap_or_default(), call.query.world());
     let authority = draft.authority.unwrap_or_default();
     let known = world.catalogue.authority(&authority.code).map(|known| known.name.ru.clone());
     let service = data::Service {
@@ -113,7 +115,5 @@ pub(crate) async fn preview(
     };
     // A code that is not in the catalogue has no template, and may not even be a valid entity id.
     let code = world.catalogue.service(&draft.code).map_or("", |service| service.code.as_str());
-    Ok(v1::PreviewApplicationResponse {
-        sheet: backend.render_form(Form::Application, code, case).await?.html,
-    })
+    Ok(v1::PreviewApplicationResponse { sheet: call.render_form(Form::Application, code, case).await?.html })
 }

@@ -1,7 +1,12 @@
 //! Reads the electronic original of a paper copy, with the details of its signatures (R-C8).
 
 use super::{prints::page_address, readable};
-use crate::{backend::Backend, failure::Failure, middleware::CallContext, written::moment};
+use crate::{
+    backend::Backend,
+    call::Call,
+    failure::{Failure, Result},
+    written::moment,
+};
 use okno_client::state::{Answer, verdict};
 use okno_domain::{
     case::{Case, scans::PAGES_MAX},
@@ -14,13 +19,13 @@ use okno_proto::v1::{self, copy_original::Of};
 use std::io::Read as _;
 
 use okno_templates::data::Original;
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
 
 /// The maximum size of a printed text, in bytes. It fills some hundreds of pages.
 pub(super) const TEXT_BYTES_MAX: usize = 1 << 20;
 
 /// Returns a file's text, with XML as labelled lines.
-fn text_of(bytes: &[u8]) -> Result<String, Failure> {
+fn text_of(bytes: &[u8]) -> Result<String> {
     let is_control = |ch: char| ch.is_control() && !ch.is_whitespace();
     let text = okno_settings::decode_text(bytes).ok();
     let text = text
@@ -36,7 +41,7 @@ fn text_of(bytes: &[u8]) -> Result<String, Failure> {
 }
 
 /// Returns the XML documents of a signed archive as text. An archive with other documents is refused.
-fn text_of_archive(bytes: &[u8]) -> Result<String, Failure> {
+fn text_of_archive(bytes: &[u8]) -> Result<String> {
     let unfit = || {
         Failure::field(
             "original",
@@ -77,7 +82,7 @@ impl Backend {
         &self,
         request: &okno_domain::case::Exchange,
         answer: &Answer,
-    ) -> Result<Option<String>, Failure> {
+    ) -> Result<Option<String>> {
         let (body, world) = (self.body_bytes(&request.body)?.unwrap_or_default(), self.query.world());
         let subject = |field: &str| answer.details.get(&format!("{}{field}", verdict::SUBJECT));
         Ok(world
@@ -86,15 +91,16 @@ impl Backend {
             .and_then(|(_, kind)| kind.differs_from_answer(&body, subject))
             .map(|label| label.ru.clone()))
     }
+}
 
+impl Call {
     /// Returns a message that a channel has received. Its connector has verified the signature of a structured one.
     async fn message_original(
-        self: &Arc<Self>,
-        context: &CallContext,
+        &self,
         name: &str,
         body: Option<&BodyRef>,
         request: Option<&okno_domain::case::Exchange>,
-    ) -> Result<Original, Failure> {
+    ) -> Result<Original> {
         let none =
             || Failure::field("original", "такого сообщения у дела нет", "expected a message of this case");
         let body = body.ok_or_else(none)?;
@@ -102,7 +108,7 @@ impl Backend {
         let original = Original { name: name.to_owned(), sha256: hex(&body.sha256), ..Default::default() };
         // Other JSON may happen to have a field of the same name.
         let is_structured = |answer: &Answer| !answer.summary.is_empty() && !answer.answer_id.is_empty();
-        Ok(match self.read_answer(context, body).await?.filter(is_structured) {
+        Ok(match self.read_answer(body).await?.filter(is_structured) {
             None => Original { text: text_of(&bytes)?, ..original },
             Some(ref answer)
                 if let Some(request) = request
@@ -144,12 +150,7 @@ impl Backend {
 
     /// Returns a document of the case. The copy has all pages of the files as uploaded, even if the scan omits or reorders
     /// some. Only the officer's page rotations apply.
-    async fn document_original(
-        self: &Arc<Self>,
-        context: &CallContext,
-        case: &Case,
-        number: u32,
-    ) -> Result<Original, Failure> {
+    async fn document_original(&self, case: &Case, number: u32) -> Result<Original> {
         let document = case.documents().find(|document| document.number == number);
         if document.is_some_and(|one| case.is_superseded(one)) {
             return Err(Failure::Refused(okno_domain::case::printable::not_due(
@@ -194,7 +195,7 @@ impl Backend {
             // Markup takes up to three quarters of a file.
             expect_printable(files().map(|file| file.size as usize / 4).sum())?;
             for file in files() {
-                let (_, bytes) = self.read_file_bytes(context, file.id).await?;
+                let (_, bytes) = self.read_file_bytes(file.id).await?;
                 let read = if file.media == Media::Xml { text_of } else { text_of_archive };
                 text.extend((scan.files.len() > 1).then(|| format!("\n\nФайл «{}»\n", file.name)));
                 text += &self.files.blocking(move || read(&bytes)).await??;
@@ -203,7 +204,7 @@ impl Backend {
         } else {
             scan.expect_complete().map_err(Failure::Refused)?;
         }
-        let (mut signatories, world) = (self.signatories(context, scan).await?, self.query.world());
+        let (mut signatories, world) = (self.signatories(scan).await?, self.query.world());
         // A signature says nothing about the pages of another file.
         signatories.retain(|one| files().any(|file| file.id == one.file.id));
         let unsigned =
@@ -256,23 +257,17 @@ impl Backend {
     }
 
     /// Returns the requested original. What the officer typed fills only the details that no verified signature gives.
-    pub(super) async fn original(
-        self: &Arc<Self>,
-        context: &CallContext,
-        case: &Case,
-        requested: v1::CopyOriginal,
-    ) -> Result<Original, Failure> {
+    pub(super) async fn original(&self, case: &Case, requested: v1::CopyOriginal) -> Result<Original> {
         let v1::CopyOriginal { of, extract, signer, certificate, valid } = requested;
         for (field, text) in [("signer", &signer), ("certificate", &certificate), ("valid", &valid)] {
             expect_len(&format!("original.{field}"), text, LINE_MAX).map_err(Failure::Refused)?;
         }
         let mut original = match of {
-            Some(Of::Document(number)) => self.document_original(context, case, number).await?,
+            Some(Of::Document(number)) => self.document_original(case, number).await?,
             Some(Of::Answer(number)) => {
                 let subject = case.requests().find(|one| one.number == number).map_or("", |one| &one.subject);
                 let exchange = case.exchanges().find(|one| one.number == number);
                 self.message_original(
-                    context,
                     subject,
                     exchange.and_then(|exchange| exchange.answer.as_ref()),
                     exchange,
@@ -282,7 +277,6 @@ impl Backend {
             Some(Of::Letter(number)) => {
                 let letter = case.inbound_messages().find(|one| one.number == number).map(|one| &one.letter);
                 self.message_original(
-                    context,
                     letter.map_or("", |letter| &letter.subject),
                     letter.map(|letter| &letter.body),
                     None,
@@ -312,7 +306,7 @@ impl Backend {
     }
 }
 
-fn expect_printable(bytes: usize) -> Result<(), Failure> {
+fn expect_printable(bytes: usize) -> Result<()> {
     if bytes > TEXT_BYTES_MAX {
         return Err(Failure::field(
             "original",

@@ -12,11 +12,11 @@ use super::{
     sheets,
 };
 use crate::{
-    backend::{Backend, WriteRequest, unexpected_reply},
+    backend::{Backend, unexpected_reply},
     blobs::IN_TRANSIT,
-    failure::Failure,
+    call::{Call, ReadCall, WriteCall},
+    failure::{Failure, Result},
     lookup::case_ref,
-    middleware::CallContext,
     wire::file_id,
 };
 
@@ -86,7 +86,7 @@ fn fingerprint(form: Form, case: &data::Case, blank: Option<u32>) -> [u8; 32] {
 
 impl Backend {
     /// Returns the cases of a case's batch that share its receipt: those accepted, or those issued to the same person on its day.
-    fn batch_of(&self, case: &Case, form: Form) -> Result<Vec<data::BatchCase>, Failure> {
+    fn batch_of(&self, case: &Case, form: Form) -> Result<Vec<data::BatchCase>> {
         let mut members = self.batch_beside(case)?;
         members.extend((!case.head().details.batch.is_empty()).then(|| case.clone()));
         members.sort_by_key(|one| one.head().opened.as_ref().map(|stamp| stamp.at_ms));
@@ -120,42 +120,34 @@ impl Backend {
         };
         Ok(members.iter().filter(belongs).filter_map(row).collect())
     }
+}
 
+impl Call {
     /// Returns the HTML of a stored sheet, if the caller may read it.
-    pub(crate) async fn sheet(
-        self: &Arc<Self>,
-        context: &CallContext,
-        id: FileId,
-    ) -> Result<String, Failure> {
+    pub(crate) async fn sheet(&self, id: FileId) -> Result<String> {
         // Check the media type before reading, because an uploaded file may be large.
-        if self.file_readable(context, id).await?.file.media != Media::Html {
+        if self.file_readable(id).await?.file.media != Media::Html {
             return Err(Failure::Refused(refuse(PRINT_UNKNOWN).with("file", id.to_string())));
         }
-        let (_, bytes) = self.read_file_bytes(context, id).await?;
+        let (_, bytes) = self.read_file_bytes(id).await?;
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 
     /// Stores a sheet, with a timeout that leaves time to respond without storing it.
-    async fn store_with_timeout(
-        self: &Arc<Self>,
-        context: &CallContext,
-        office: &str,
-        form: Form,
-        html: &str,
-    ) -> Result<FileRef, Failure> {
-        let within = STORE_TIMEOUT.min(context.deadline.saturating_duration_since(Instant::now()) / 2);
-        let stored = tokio::time::timeout(within, self.store_sheet(context, office, form, html)).await;
+    async fn store_with_timeout(&self, office: &str, form: Form, html: &str) -> Result<FileRef> {
+        let within = STORE_TIMEOUT.min(self.context.deadline.saturating_duration_since(Instant::now()) / 2);
+        let stored = tokio::time::timeout(within, self.store_sheet(office, form, html)).await;
         stored.unwrap_or_else(|_| Err(Failure::exhausted("OVERLOADED", "the sheet was not kept in time")))
     }
+}
 
+impl WriteCall {
     pub(crate) async fn print_command(
         &self,
-        context: &CallContext,
-        request: WriteRequest,
         case: EntityRef,
         command: Command,
-    ) -> Result<(Arc<Print>, Option<v1::WriteMeta>), Failure> {
-        match self.command_to::<Case>(context, request, case, command).await? {
+    ) -> Result<(Arc<Print>, Option<v1::WriteMeta>)> {
+        match self.command_to::<Case>(case, command).await? {
             (Reply::Printed(print), meta) => Ok((print, meta)),
             _ => Err(unexpected_reply()),
         }
@@ -163,33 +155,30 @@ impl Backend {
 }
 
 pub(crate) async fn print(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: WriteCall,
     message: v1::PrintCaseFormRequest,
-) -> Result<v1::PrintCaseFormResponse, Failure> {
+) -> Result<v1::PrintCaseFormResponse> {
     let (target, form) = (case_ref(&message.case_id)?, form_from(&message.form)?);
     if !form.is_of_case() {
         return Err(Failure::field("form", "этот бланк не относится к делу", "expected a form of a case"));
     }
     expect_len("note", &message.note, TEXT_MAX).map_err(Failure::Refused)?;
-    backend.read_barrier(&context, None).await?;
-    let case = backend.readable_case(&context, &target.id)?.value;
-    let (scope, world) = (backend.scope(&context)?, backend.query.world());
+    call.read_barrier(None).await?;
+    let case = call.readable_case(&target.id)?.value;
+    let (scope, world) = (call.scope()?, call.query.world());
     let office = case.other_holder().filter(|holder| scope.covers(holder)).unwrap_or(&case.head().office);
-    backend.expect_officer(&context, &case)?;
+    call.expect_officer(&case)?;
     if form == Form::Fee {
         case.expect_payable(&world.catalogue).map_err(Failure::Refused)?;
     }
     let balance = case.balance(&world.catalogue);
     if form == Form::Refund {
         if let Some(known) = case.refunds().last().filter(|_| balance.refundable == 0) {
-            let (sheet, print) =
-                (backend.sheet(&context, known.sheet.file.id).await?, Some(convert::print(known)));
+            let (sheet, print) = (call.sheet(known.sheet.file.id).await?, Some(convert::print(known)));
             return Ok(v1::PrintCaseFormResponse { sheet, print, ..Default::default() });
         }
         case.expect_refundable(&world.catalogue).map_err(Failure::Refused)?;
-        if let Some(number) = backend.rivals(&case)?.first().map(crate::features::cases::convert::number) {
+        if let Some(number) = call.rivals(&case)?.first().map(crate::features::cases::convert::number) {
             let other =
                 if number.is_empty() { "в незаконченном приёме" } else { &number };
             let russian = format!(
@@ -202,9 +191,9 @@ pub(crate) async fn print(
         }
     }
     let wants_blank = form == Form::Application && message.official_blank;
-    let version = if wants_blank { backend.blank_version(&case)? } else { None };
+    let version = if wants_blank { call.blank_version(&case)? } else { None };
     let blank = match &version {
-        Some(version) => backend.load_blank(version).await?,
+        Some(version) => call.load_blank(version).await?,
         None => None,
     };
     let blank_missing = version.is_some() && blank.is_none();
@@ -247,12 +236,12 @@ pub(crate) async fn print(
     if matches!(form, Form::Issue | Form::PaperCopy | Form::Papers) {
         filled.office = sheets::office(&world.directory, case.holding_office());
     }
-    let application = backend.application_of(&case)?;
+    let application = call.application_of(&case)?;
     application.add_to(&mut filled);
     let mut applicants =
         fingerprint(form, &filled, wants_blank.then(|| blank.as_ref().map_or(0, |blank| blank.number)));
     if matches!(form, Form::Receipt | Form::Issue) {
-        filled.batch = backend.batch_of(&case, form)?;
+        filled.batch = call.batch_of(&case, form)?;
     }
     // A receipt is made anew when what it says is owed has changed. That of a released case stays until a document is added.
     let has_rules = case.service(&world.catalogue).is_some_and(|service| !service.details.rules.is_empty());
@@ -270,7 +259,7 @@ pub(crate) async fn print(
     let current = |print: &&Print| print.sheet.form == form.code() && print.sheet.applicants == applicants;
     let (mut read_failure, mut once) = (None, message.once);
     if let Some(known) = case.prints().rfind(current).filter(|_| message.once && form != Form::Refund) {
-        match backend.sheet(&context, known.sheet.file.id).await {
+        match call.sheet(known.sheet.file.id).await {
             Ok(sheet) => return Ok(answer(None, sheet, known)),
             // The sheet was printed through the cluster and the link is now down, so render it again.
             Err(failure) if failure.reason() == LINE_NEEDED.code => once = false,
@@ -279,11 +268,12 @@ pub(crate) async fn print(
         }
     }
 
-    let mut stamp = now(&backend, &context);
-    let window = world.directory.window_of(&request.workstation).filter(|window| window.office == *office);
+    let mut stamp = now(&call);
+    let window =
+        world.directory.window_of(&call.request.workstation).filter(|window| window.office == *office);
     stamp.window = window.map(|window| window.number.clone()).unwrap_or_default();
     let mut data = data::Case {
-        status_address: backend.form_renderer.status_address(),
+        status_address: call.form_renderer.status_address(),
         printed: sheets::act(&world.directory, office, &stamp),
         note: message.note.trim().to_owned(),
         ..filled
@@ -291,11 +281,10 @@ pub(crate) async fn print(
     // What is signed before the acceptance has the number that is reserved for the case.
     if case.state() == State::Draft
         && matches!(form, Form::Application | Form::Consent)
-        && level::allows(backend.platform.level(), level::NUMBERS)
+        && level::allows(call.platform.level(), level::NUMBERS)
     {
-        let numbered = backend
-            .wait_for_number::<Case>(&context, case.id(), &mut None, |one| one.head().number.is_some())
-            .await;
+        let numbered =
+            call.wait_for_number::<Case>(case.id(), &mut None, |one| one.head().number.is_some()).await;
         data.number =
             numbered.and_then(|one| one.head().number).map(|number| number.to_string()).unwrap_or_default();
     }
@@ -303,9 +292,7 @@ pub(crate) async fn print(
         case.expect_happened(event).map_err(Failure::Refused)?;
     }
     // The queue assigns the case number shortly after the case is created.
-    if form == Form::Receipt
-        && data.number.is_empty()
-        && level::allows(backend.platform.level(), level::NUMBERS)
+    if form == Form::Receipt && data.number.is_empty() && level::allows(call.platform.level(), level::NUMBERS)
     {
         return Err(Failure::Refused(not_due(
             "Номер дела ещё присваивается",
@@ -318,33 +305,32 @@ pub(crate) async fn print(
             shows.extend(case.scan(number).iter().flat_map(|scan| &scan.files).map(|file| file.id));
         }
         // The print makes the office a reader of these files, and a scan that was synced may name any file.
-        if backend.platform.office().is_none() {
+        if call.platform.office().is_none() {
             for id in &shows {
-                match backend.file_readable(&context, *id).await {
+                match call.file_readable(*id).await {
                     Err(failure) if failure.reason() != IN_TRANSIT => return Err(failure),
                     _ => {}
                 }
             }
         }
-        data.original = backend.original(&context, &case, requested).await?;
+        data.original = call.original(&case, requested).await?;
     }
     let rendered = match blank {
         Some(blank) => {
-            let (rendered, pdf) =
-                backend.print_blank(&context, office, blank, (&data, &application.answers)).await?;
+            let (rendered, pdf) = call.print_blank(office, blank, (&data, &application.answers)).await?;
             shows.push(pdf);
             rendered
         }
         None => {
             let number = data.number.clone();
-            let rendered = backend.render_form(form, &case.head().service, data).await?;
+            let rendered = call.render_form(form, &case.head().service, data).await?;
             Rendered { html: pages::numbered(&rendered.html, &number), ..rendered }
         }
     };
     let stored = match read_failure {
         Some(failure) => Err(failure),
-        None if awaited => backend.store_with_timeout(&context, office, form, &rendered.html).await,
-        None => backend.store_sheet(&context, office, form, &rendered.html).await,
+        None if awaited => call.store_with_timeout(office, form, &rendered.html).await,
+        None => call.store_sheet(office, form, &rendered.html).await,
     };
     let file = match stored {
         Ok(file) => file,
@@ -363,19 +349,19 @@ pub(crate) async fn print(
         applicants,
         file,
         shows,
-        kopecks: if form == Form::Refund && backend.platform.level() >= level::LEDGERS {
+        kopecks: if form == Form::Refund && call.platform.level() >= level::LEDGERS {
             balance.refundable
         } else {
             0
         },
     };
     let command = Command::RecordPrint { sheet: Box::new(sheet), once };
-    let (print, meta) = backend.print_command(&context, request, target, command).await?;
+    let (print, meta) = call.print_command(target, command).await?;
     // An earlier attempt or another browser tab may have recorded a sheet with a different time. The recorded
     // sheet takes precedence.
     let sheet = match print.sheet.file.id {
         recorded if recorded == id => rendered.html,
-        recorded => match backend.sheet(&context, recorded).await {
+        recorded => match call.sheet(recorded).await {
             // The recorded sheet is stored at the other end of the office's link and cannot be read now.
             // Return the one just rendered, because a visitor is waiting.
             Err(failure) if awaited && [LINE_NEEDED.code, IN_TRANSIT].contains(&failure.reason()) => {
@@ -393,39 +379,29 @@ pub(crate) async fn print(
     Ok(answer(meta, sheet, &print))
 }
 
-pub(crate) async fn list(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::ListPrintsRequest,
-) -> Result<v1::ListPrintsResponse, Failure> {
+pub(crate) async fn list(call: ReadCall, message: v1::ListPrintsRequest) -> Result<v1::ListPrintsResponse> {
     let target = case_ref(&message.case_id)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let case = backend.readable_case(&context, &target.id)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let case = call.readable_case(&target.id)?;
     let prints = case.value.prints().map(convert::print).collect();
-    Ok(v1::ListPrintsResponse { meta: backend.read_meta_at(case.applied_index), prints })
+    Ok(v1::ListPrintsResponse { meta: call.read_meta_at(case.applied_index), prints })
 }
 
-pub(crate) async fn get(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::GetSheetRequest,
-) -> Result<v1::GetSheetResponse, Failure> {
+pub(crate) async fn get(call: ReadCall, message: v1::GetSheetRequest) -> Result<v1::GetSheetResponse> {
     let id = file_id("file", &message.file)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let (meta, sheet) = (backend.read_meta(), backend.sheet(&context, id).await?);
-    backend.record_file_read(&context, id)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, sheet) = (call.read_meta(), call.sheet(id).await?);
+    call.record_file_read(id)?;
     Ok(v1::GetSheetResponse { meta, sheet })
 }
 
 pub(crate) async fn attach_signed(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: WriteCall,
     message: v1::AttachSignedSheetRequest,
-) -> Result<v1::AttachSignedSheetResponse, Failure> {
+) -> Result<v1::AttachSignedSheetResponse> {
     let (target, named) = (case_ref(&message.case_id)?, message.file.unwrap_or_default());
-    let scan = Box::new(backend.resolve_file(&context, &named.id, &named.name).await?);
+    let scan = Box::new(call.resolve_file(&named.id, &named.name).await?);
     let command = Command::AttachSigned { print: message.print, scan };
-    let (print, meta) = backend.print_command(&context, request, target, command).await?;
+    let (print, meta) = call.print_command(target, command).await?;
     Ok(v1::AttachSignedSheetResponse { meta, print: Some(convert::print(&print)) })
 }

@@ -6,7 +6,11 @@
 //! template, the region's, and then the shipped one.
 
 use super::convert::template_invalid;
-use crate::{backend::Backend, failure::Failure, middleware::CallContext};
+use crate::{
+    backend::Backend,
+    call::Call,
+    failure::{Failure, Result},
+};
 use arc_swap::ArcSwap;
 use okno_domain::{
     file::{FileRef, Media},
@@ -53,10 +57,7 @@ impl FormRenderer {
     }
 
     /// Runs template work on a blocking thread, once a rendering slot is free.
-    pub async fn run<T: Send + 'static>(
-        &self,
-        work: impl FnOnce() -> T + Send + 'static,
-    ) -> Result<T, Failure> {
+    pub async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T> {
         let permit = tokio::time::timeout(SLOT_TIMEOUT, self.slots.clone().acquire_owned()).await;
         let Ok(Ok(permit)) = permit else {
             return Err(Failure::exhausted("OVERLOADED", "too many forms are being printed"));
@@ -92,7 +93,7 @@ pub struct Printed {
 
 impl Backend {
     /// Returns the versions of a template that this node has applied, oldest first.
-    pub fn form_versions(&self, form: Form, service: &str) -> Result<Vec<Version>, Failure> {
+    pub fn form_versions(&self, form: Form, service: &str) -> Result<Vec<Version>> {
         let id = form_ref(form.code(), service).id;
         let found = self.query.snapshot().and_then(|view| view.entity::<form::Form>(&id));
         let found = found.map_err(|error| self.storage_failure(error))?;
@@ -101,14 +102,14 @@ impl Backend {
 
     /// Returns the text of a template version, or `None` if the version reset the form to the shipped
     /// template.
-    pub fn form_text(&self, version: &Version) -> Result<Option<String>, Failure> {
+    pub fn form_text(&self, version: &Version) -> Result<Option<String>> {
         let bytes = version.text.as_ref().map(|text| self.body_bytes(text)).transpose()?.flatten();
         Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
     }
 
     /// Returns the region's templates in force for `service` (which may be empty), most specific first. Each
     /// item has the version, whether the template is the service's own, and the text.
-    pub fn templates(&self, form: Form, service: &str) -> Result<Vec<(u32, bool, String)>, Failure> {
+    pub fn templates(&self, form: Form, service: &str) -> Result<Vec<(u32, bool, String)>> {
         let own = (form == Form::Application && !service.is_empty()).then_some(service);
         let mut found = Vec::new();
         for service in own.into_iter().chain([""]) {
@@ -126,7 +127,7 @@ impl Backend {
         form: Form,
         service: &str,
         data: impl Serialize + Send + 'static,
-    ) -> Result<Rendered, Failure> {
+    ) -> Result<Rendered> {
         let templates = self.templates(form, service)?;
         let render = move || {
             for (version, of_service, text) in templates {
@@ -146,33 +147,28 @@ impl Backend {
         };
         self.form_renderer.run(render).await?.map_err(|error| template_invalid(&error))
     }
+}
 
+impl Call {
     /// Stores a sheet as a file that the office's officers may read. Requires feature level 6.
-    pub async fn store_sheet(
-        self: &Arc<Self>,
-        context: &CallContext,
-        office: &str,
-        form: Form,
-        html: &str,
-    ) -> Result<FileRef, Failure> {
-        self.require_level(context, level::DOCUMENTS).await?;
+    pub async fn store_sheet(&self, office: &str, form: Form, html: &str) -> Result<FileRef> {
+        self.require_level(level::DOCUMENTS).await?;
         let name = format!("{}.html", form.names().0);
-        self.store_file(context, office, &name, Media::Html, html.as_bytes().to_vec()).await
+        self.store_file(office, &name, Media::Html, html.as_bytes().to_vec()).await
     }
 
     /// Renders a form and stores it. The entity that receives the file in a command must hold a reference to
     /// it, or the file expires. `case` is the number of the case that the form belongs to, if any.
     pub async fn print_form(
-        self: &Arc<Self>,
-        context: &CallContext,
+        &self,
         office: &str,
         form: Form,
         case: Option<&str>,
         data: impl Serialize + Send + 'static,
-    ) -> Result<Printed, Failure> {
+    ) -> Result<Printed> {
         let Rendered { html, version, .. } = self.render_form(form, "", data).await?;
         let html = case.map(|number| pages::numbered(&html, number)).unwrap_or(html);
-        let file = self.store_sheet(context, office, form, &html).await?;
+        let file = self.store_sheet(office, form, &html).await?;
         Ok(Printed { html, version, file })
     }
 }

@@ -4,10 +4,9 @@
 pub(crate) mod convert;
 
 use crate::{
-    backend::{Backend, WriteRequest},
-    failure::Failure,
-    middleware::CallContext,
-    node_backend::NodeBackend,
+    backend::Backend,
+    call::{NodeWrite, ReadCall},
+    failure::{Failure, Result},
     paging::{cursor_bytes, cursor_from},
     rpc::Routes,
 };
@@ -20,7 +19,6 @@ use okno_domain::{
     typed::{self, with_known},
 };
 use okno_proto::v1::{self};
-use std::sync::Arc;
 
 /// The default and maximum page sizes. They are small because a guide can be 64 KiB.
 const PAGE: (u32, u32) = (20, 50);
@@ -28,7 +26,7 @@ const PAGE: (u32, u32) = (20, 50);
 const PUBLISHED_BYTES_MAX: usize = 6 << 20;
 
 /// Returns the guide id for a user-typed service code. An empty code means the general guide.
-fn guide_id(catalogue: &Catalogue, service: &str) -> Result<String, Failure> {
+fn guide_id(catalogue: &Catalogue, service: &str) -> Result<String> {
     if service.trim().is_empty() {
         return Ok(GENERAL.to_owned());
     }
@@ -48,7 +46,7 @@ fn matching_articles<'a>(guide: &'a Guide, search: &Asked, catalogue: &Catalogue
 }
 
 /// Returns the guides' articles for applicants, as many as fit into one response beside the services.
-pub(crate) fn published(backend: &Backend) -> Result<Vec<v1::Guide>, Failure> {
+pub(crate) fn published(backend: &Backend) -> Result<Vec<v1::Guide>> {
     let (mut all, mut after, mut bytes) = (Vec::new(), None, 0);
     loop {
         let page = backend
@@ -82,30 +80,21 @@ pub fn routes(routes: &mut Routes) {
     routes.online().write(put_guide);
 }
 
-async fn put_guide(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::PutGuideRequest,
-) -> Result<v1::PutGuideResponse, Failure> {
+async fn put_guide(call: NodeWrite, message: v1::PutGuideRequest) -> Result<v1::PutGuideResponse> {
     // Catch up before refusing an unknown service, because this node may lag.
-    backend.read_barrier(&context, None).await?;
-    let id = guide_id(&backend.query.world().catalogue, &message.service)?;
+    call.read_barrier(None).await?;
+    let id = guide_id(&call.query.world().catalogue, &message.service)?;
     let command = Command::Put { text: message.text, revision: message.revision };
     let target = EntityRef { kind: Kind::Guide, id };
-    let (reply, meta) = backend.command_to::<Guide>(&context, request, target, command).await?;
+    let (reply, meta) = call.command_to::<Guide>(target, command).await?;
     Ok(v1::PutGuideResponse { meta, revision: reply.revision, articles: reply.articles })
 }
 
-async fn get_guide(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::GetGuideRequest,
-) -> Result<v1::GetGuideResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let (meta, world) = (backend.read_meta(), backend.query.world());
+async fn get_guide(call: ReadCall, message: v1::GetGuideRequest) -> Result<v1::GetGuideResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, world) = (call.read_meta(), call.query.world());
     let id = guide_id(&world.catalogue, &message.service)?;
-    let guide = match backend.blocking_read(|| backend.query.snapshot()?.entity::<Guide>(&id))? {
+    let guide = match call.blocking_read(|| call.query.snapshot()?.entity::<Guide>(&id))? {
         Some(read) => {
             let articles = matching_articles(&read.value, &Asked::default(), &world.catalogue);
             v1::Guide { text: read.value.head().text.clone(), ..convert::guide(&read.value, articles) }
@@ -115,25 +104,21 @@ async fn get_guide(
     Ok(v1::GetGuideResponse { meta, guide: Some(guide) })
 }
 
-async fn list_guides(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::ListGuidesRequest,
-) -> Result<v1::ListGuidesResponse, Failure> {
+async fn list_guides(call: ReadCall, message: v1::ListGuidesRequest) -> Result<v1::ListGuidesResponse> {
     let filter = message.search.as_bytes();
-    let page = backend.page(&context, message.page_size, PAGE, filter, &message.page_token)?;
+    let page = call.page(message.page_size, PAGE, filter, &message.page_token)?;
     let after = page.after.as_deref().map(cursor_from).transpose()?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let (meta, world) = (backend.read_meta(), backend.query.world());
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, world) = (call.read_meta(), call.query.world());
     let search = Asked::parse(&message.search).without_endings();
-    let (guides, next) = backend.blocking_read(|| {
+    let (guides, next) = call.blocking_read(|| {
         let wanted = |guide: &Guide| !matching_articles(guide, &search, &world.catalogue).is_empty();
-        let page = backend.query.snapshot()?.guides(after.as_ref(), page.size, wanted)?;
+        let page = call.query.snapshot()?.guides(after.as_ref(), page.size, wanted)?;
         let to_proto = |(_, guide): &(String, Guide)| {
             convert::guide(guide, matching_articles(guide, &search, &world.catalogue))
         };
         Ok((page.items.iter().map(to_proto).collect(), page.next))
     })?;
-    let next = next.map(|next| backend.next_page(&context, filter, &cursor_bytes(&next)));
+    let next = next.map(|next| call.next_page(filter, &cursor_bytes(&next)));
     Ok(v1::ListGuidesResponse { meta, guides, next_page_token: next.unwrap_or_default() })
 }

@@ -15,19 +15,19 @@ pub fn routes(routes: &mut Routes) {
         .offline()
         .unary(sets::ready)
         .unary(sets::get)
-        .unary(sets::send)
+        .write(sets::send)
         .unary(sets::inbox)
-        .unary(sets::review);
+        .write(sets::review);
     routes
         .online()
         .unary(registers::open)
-        .unary(registers::add)
-        .unary(registers::remove)
-        .unary(registers::print)
-        .unary(registers::hand_over)
-        .unary(registers::attach)
-        .unary(registers::check_off)
-        .unary(registers::cancel)
+        .write(registers::add)
+        .write(registers::remove)
+        .write(registers::print)
+        .write(registers::hand_over)
+        .write(registers::attach)
+        .write(registers::check_off)
+        .write(registers::cancel)
         .unary(registers::get)
         .unary(registers::list);
 }

@@ -2,16 +2,18 @@
 //! cases to reply before it responds.
 
 use super::{convert, sheet};
-use crate::paging::{cursor_bytes, cursor_from};
 use crate::{
     access::scope::Scope,
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
     features::cases::old_numbers::id_by_old_number,
     lookup::{case_ref, case_unknown},
-    middleware::CallContext,
-    node_backend::NodeBackend,
     wire::required,
+};
+use crate::{
+    call::{Call, NodeCall, NodeRead, NodeWrite},
+    failure::Result,
+    paging::{cursor_bytes, cursor_from},
 };
 use okno_cluster::api::Proposer;
 use okno_domain::{
@@ -30,12 +32,7 @@ use okno_domain::{
 use okno_infra::identity;
 use okno_proto::v1;
 use okno_runtime::CaseFilter;
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
-
-type ApiResult<T> = Result<T, Failure>;
+use std::time::{Duration, Instant};
 
 const PAGE: (u32, u32) = (25, 100);
 /// The number of incoming registers on a page. A back office gets about one a day from each office.
@@ -50,7 +47,7 @@ fn unknown() -> Failure {
 }
 
 /// Parses a user-typed register id into its canonical form.
-fn id_from(backend: &Backend, text: &str) -> ApiResult<String> {
+fn id_from(backend: &Backend, text: &str) -> Result<String> {
     let typed = typed::code(required("transfer_id", text)?);
     let (office, n) = parse_id(&typed).ok_or_else(|| {
         Failure::field("transfer_id", "ожидается ОФИС:НОМЕР", "expected OFFICE:NUMBER, e.g. tikhaya:17")
@@ -59,56 +56,14 @@ fn id_from(backend: &Backend, text: &str) -> ApiResult<String> {
 }
 
 impl Backend {
-    /// Resolves an office code, and checks that the caller may read the office's cases. Call it after the
-    /// read barrier.
-    pub(crate) async fn readable_office(&self, context: &CallContext, typed: &str) -> ApiResult<String> {
-        let office = self.known_office(context, typed).await?;
-        self.covers(context, &office)?;
-        Ok(office)
-    }
-
-    async fn known_office(&self, context: &CallContext, typed: &str) -> ApiResult<String> {
-        let office = self.resolve_office(&typed::code(required("office", typed)?));
-        self.expect_office(context, &office).await?;
-        Ok(office)
-    }
-
-    pub(crate) fn covers(&self, context: &CallContext, office: &str) -> ApiResult<()> {
-        self.check_scope(context, &self.scope(context)?, office)
-    }
-
-    fn transfer(&self, id: &str) -> ApiResult<Transfer> {
+    fn transfer(&self, id: &str) -> Result<Transfer> {
         let read = self.query.snapshot().and_then(|snapshot| snapshot.entity::<Transfer>(id));
         Ok(read.map_err(|error| self.storage_failure(error))?.ok_or_else(unknown)?.value)
     }
 
-    /// Returns a register if the caller may read it. Call it after the read barrier.
-    fn readable_transfer(&self, context: &CallContext, id: &str) -> ApiResult<Transfer> {
-        let scope = self.transfer_scope(context)?;
-        let found = self.transfer(id);
-        let handed = found.as_ref().ok().filter(|transfer| transfer.head().handed.is_some());
-        let receiver = handed.and_then(Transfer::destination).filter(|office| scope.covers(office));
-        self.check_scope(context, &scope, receiver.unwrap_or(parse_id(id).ok_or_else(unknown)?.0))?;
-        found
-    }
-
-    /// Returns the offices that the caller serves, if it is a courier.
-    fn courier_scope(&self, context: &CallContext) -> Option<Scope> {
-        let (caller, world) = (context.caller(), self.query.world());
-        let person =
-            world.directory.person(&caller.id).filter(|_| caller.kind == identity::Kind::Operator)?;
-        (person.role == Role::Courier)
-            .then(|| Scope::Offices(person.offices.clone()).through(context.through_office()))
-    }
-
-    /// Returns the offices whose registers the caller may read.
-    fn transfer_scope(&self, context: &CallContext) -> ApiResult<Scope> {
-        self.courier_scope(context).map_or_else(|| self.scope(context), Ok)
-    }
-
     /// Refuses to move paper on while the sender's server works offline with a replica from before the handover.
     /// That server may still issue the paper. Call it after the read barrier.
-    fn expect_sender_informed(&self, transfer: &Transfer) -> ApiResult<()> {
+    fn expect_sender_informed(&self, transfer: &Transfer) -> Result<()> {
         if transfer.destination().is_none() {
             return Ok(());
         }
@@ -120,14 +75,58 @@ impl Backend {
         Ok(())
     }
 
-    pub(crate) fn stored_case(&self, id: &str) -> ApiResult<Case> {
+    pub(crate) fn stored_case(&self, id: &str) -> Result<Case> {
         Ok(self.query.case(id).map_err(|error| self.storage_failure(error))?.ok_or_else(case_unknown)?.value)
+    }
+}
+
+impl Call {
+    /// Resolves an office code, and checks that the caller may read the office's cases. Call it after the
+    /// read barrier.
+    pub(crate) async fn readable_office(&self, typed: &str) -> Result<String> {
+        let office = self.known_office(typed).await?;
+        self.covers(&office)?;
+        Ok(office)
+    }
+
+    async fn known_office(&self, typed: &str) -> Result<String> {
+        let office = self.resolve_office(&typed::code(required("office", typed)?));
+        self.expect_office(&office).await?;
+        Ok(office)
+    }
+
+    pub(crate) fn covers(&self, office: &str) -> Result<()> {
+        self.check_scope(&self.scope()?, office)
+    }
+
+    /// Returns a register if the caller may read it. Call it after the read barrier.
+    fn readable_transfer(&self, id: &str) -> Result<Transfer> {
+        let scope = self.transfer_scope()?;
+        let found = self.transfer(id);
+        let handed = found.as_ref().ok().filter(|transfer| transfer.head().handed.is_some());
+        let receiver = handed.and_then(Transfer::destination).filter(|office| scope.covers(office));
+        self.check_scope(&scope, receiver.unwrap_or(parse_id(id).ok_or_else(unknown)?.0))?;
+        found
+    }
+
+    /// Returns the offices that the caller serves, if it is a courier.
+    fn courier_scope(&self) -> Option<Scope> {
+        let (caller, world) = (self.caller(), self.query.world());
+        let person =
+            world.directory.person(&caller.id).filter(|_| caller.kind == identity::Kind::Operator)?;
+        (person.role == Role::Courier)
+            .then(|| Scope::Offices(person.offices.clone()).through(self.context.through_office()))
+    }
+
+    /// Returns the offices whose registers the caller may read.
+    fn transfer_scope(&self) -> Result<Scope> {
+        self.courier_scope().map_or_else(|| self.scope(), Ok)
     }
 
     /// Finds a case in the caller's offices by its id, or by its typed or scanned number.
-    async fn case_typed(&self, context: &CallContext, text: &str) -> ApiResult<Case> {
+    async fn case_typed(&self, text: &str) -> Result<Case> {
         required("case", text)?;
-        let imported = id_by_old_number(self, context, text).await?;
+        let imported = id_by_old_number(self, text).await?;
         let text = imported.as_deref().unwrap_or(text);
         let by = match (case_ref(text), text.trim().parse::<CaseNumber>()) {
             (Ok(target), _) => Ok(target.id),
@@ -147,7 +146,7 @@ impl Backend {
                 ));
             }
         };
-        self.read_barrier(context, None).await?;
+        self.read_barrier(None).await?;
         let case = match by {
             Ok(id) => self.stored_case(&id)?,
             Err(filter) => {
@@ -156,35 +155,30 @@ impl Backend {
                 found.cases.into_iter().next().ok_or_else(case_unknown)?.value
             }
         };
-        self.check_case(context, &case)?;
+        self.check_case(&case)?;
         Ok(case)
     }
 }
 
-pub async fn open(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    mut message: v1::OpenTransferRequest,
-) -> ApiResult<v1::OpenTransferResponse> {
+pub async fn open(call: NodeCall, mut message: v1::OpenTransferRequest) -> Result<v1::OpenTransferResponse> {
     let meta = message.meta.take();
     let purpose = convert::purpose_from(message.purpose)?;
     let authority = if purpose == Purpose::Office {
         // The leader may run the previous release, which could not decode the purpose.
-        backend.require_level(&context, level::SERVICES).await?;
-        backend.resolve_office(&typed::code(required("to_office", &message.to_office)?))
+        call.require_level(level::SERVICES).await?;
+        call.resolve_office(&typed::code(required("to_office", &message.to_office)?))
     } else {
         typed::code(required("authority", &message.authority)?)
     };
     let command = Command::Open { authority, purpose };
-    backend.read_barrier(&context, None).await?;
-    let office = backend.readable_office(&context, &message.office).await?;
-    let newest =
-        backend.blocking_read(|| backend.query.snapshot()?.transfers(&office, false, u32::MAX, 1))?;
+    call.read_barrier(None).await?;
+    let office = call.readable_office(&message.office).await?;
+    let newest = call.blocking_read(|| call.query.snapshot()?.transfers(&office, false, u32::MAX, 1))?;
     let last = newest.first().and_then(|transfer| parse_id(transfer.id())).map_or(0, |(_, n)| n);
     for n in 1..=OPEN_TRIES {
-        let request = WriteRequest::of(&context, meta.clone(), &message)?;
+        let request = WriteRequest::of(&call.context, meta.clone(), &message)?;
         let id = transfer_id(&office, last.saturating_add(n));
-        match backend.transfer_command(&context, request, &id, command.clone(), |_| true).await {
+        match call.with_request(request).transfer_command(&id, command.clone(), |_| true).await {
             Err(failure) if failure.reason() == TRANSFER_EXISTS.code => {}
             done => {
                 let (transfer, meta) = done?;
@@ -195,83 +189,65 @@ pub async fn open(
     Err(Failure::Refused(refuse(TRANSFER_EXISTS)))
 }
 
-pub async fn add(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    mut message: v1::AddToTransferRequest,
-) -> ApiResult<v1::AddToTransferResponse> {
-    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
-    let id = id_from(&backend, &message.transfer_id)?;
-    let case = backend.case_typed(&context, &message.case).await?;
+pub async fn add(call: NodeWrite, message: v1::AddToTransferRequest) -> Result<v1::AddToTransferResponse> {
+    let id = id_from(&call, &message.transfer_id)?;
+    let case = call.case_typed(&message.case).await?;
     let command = Command::Add { case: case.id().to_owned(), reason: typed::line(&message.reason) };
-    let (transfer, line, meta) = backend.line_command(&context, request, (&id, case.id()), command).await?;
+    let (transfer, line, meta) = call.line_command((&id, case.id()), command).await?;
     Ok(v1::AddToTransferResponse { meta, transfer: Some(transfer), line })
 }
 
 pub async fn remove(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    mut message: v1::RemoveFromTransferRequest,
-) -> ApiResult<v1::RemoveFromTransferResponse> {
-    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
-    let id = id_from(&backend, &message.transfer_id)?;
-    let case = backend.case_typed(&context, &message.case).await?;
+    call: NodeWrite,
+    message: v1::RemoveFromTransferRequest,
+) -> Result<v1::RemoveFromTransferResponse> {
+    let id = id_from(&call, &message.transfer_id)?;
+    let case = call.case_typed(&message.case).await?;
     let command = Command::Remove { case: case.id().to_owned() };
-    let (transfer, _, meta) = backend.line_command(&context, request, (&id, case.id()), command).await?;
+    let (transfer, _, meta) = call.line_command((&id, case.id()), command).await?;
     Ok(v1::RemoveFromTransferResponse { meta, transfer: Some(transfer) })
 }
 
-pub async fn print(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    mut message: v1::PrintTransferRequest,
-) -> ApiResult<v1::PrintTransferResponse> {
-    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
-    let id = id_from(&backend, &message.transfer_id)?;
-    backend.read_barrier(&context, None).await?;
-    let transfer = backend.readable_transfer(&context, &id)?;
+pub async fn print(call: NodeWrite, message: v1::PrintTransferRequest) -> Result<v1::PrintTransferResponse> {
+    let id = id_from(&call, &message.transfer_id)?;
+    call.read_barrier(None).await?;
+    let transfer = call.readable_transfer(&id)?;
     let file = match transfer.print().filter(|_| transfer.head().handed.is_some()) {
         Some(print) => print.file.clone(),
         None => {
             transfer.expect_complete().map_err(Failure::Refused)?;
-            sheet::print(&backend, &context, &transfer).await?
+            sheet::print(&call, &transfer).await?
         }
     };
     let command = Command::KeepPrint { revision: transfer.head().revision, file };
-    let (transfer, meta) = backend.transfer_command(&context, request, &id, command, |_| true).await?;
+    let (transfer, meta) = call.transfer_command(&id, command, |_| true).await?;
     Ok(v1::PrintTransferResponse { meta, transfer: Some(convert::transfer(&transfer)) })
 }
 
 pub async fn hand_over(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    mut message: v1::HandOverTransferRequest,
-) -> ApiResult<v1::HandOverTransferResponse> {
-    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
-    let id = id_from(&backend, &message.transfer_id)?;
-    backend.read_barrier(&context, None).await?;
+    call: NodeWrite,
+    message: v1::HandOverTransferRequest,
+) -> Result<v1::HandOverTransferResponse> {
+    let id = id_from(&call, &message.transfer_id)?;
+    call.read_barrier(None).await?;
     // The register itself answers every other call, also the retry of one that has succeeded.
-    if backend.transfer(&id).is_ok_and(|found| found.destination().is_some() && found.state() == State::Open)
-    {
-        backend.expect_sender_informed(&backend.readable_transfer(&context, &id)?)?;
+    if call.transfer(&id).is_ok_and(|found| found.destination().is_some() && found.state() == State::Open) {
+        call.expect_sender_informed(&call.readable_transfer(&id)?)?;
     }
     let command = Command::HandOver {
         given_by: typed::line(&message.given_by),
         taken_by: typed::line(&message.taken_by),
     };
-    let (transfer, meta) =
-        backend.transfer_command(&context, request, &id, command, Transfer::is_settled).await?;
+    let (transfer, meta) = call.transfer_command(&id, command, Transfer::is_settled).await?;
     Ok(v1::HandOverTransferResponse { meta, transfer: Some(convert::transfer(&transfer)) })
 }
 
 pub async fn attach(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    mut message: v1::AttachTransferScanRequest,
-) -> ApiResult<v1::AttachTransferScanResponse> {
-    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
-    let id = id_from(&backend, &message.transfer_id)?;
-    let file = backend.resolve_file(&context, &message.file_id, &message.name).await?;
+    call: NodeWrite,
+    message: v1::AttachTransferScanRequest,
+) -> Result<v1::AttachTransferScanResponse> {
+    let id = id_from(&call, &message.transfer_id)?;
+    let file = call.resolve_file(&message.file_id, &message.name).await?;
     if !file.media.has_pages() {
         return Err(Failure::field(
             "file_id",
@@ -280,16 +256,14 @@ pub async fn attach(
         ));
     }
     let command = Command::AttachScan { file };
-    let (transfer, meta) = backend.transfer_command(&context, request, &id, command, |_| true).await?;
+    let (transfer, meta) = call.transfer_command(&id, command, |_| true).await?;
     Ok(v1::AttachTransferScanResponse { meta, transfer: Some(convert::transfer(&transfer)) })
 }
 
 pub async fn check_off(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    mut message: v1::CheckOffCaseRequest,
-) -> ApiResult<v1::CheckOffCaseResponse> {
-    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    call: NodeWrite,
+    message: v1::CheckOffCaseRequest,
+) -> Result<v1::CheckOffCaseResponse> {
     let refusal = match v1::CaseOutcome::try_from(message.outcome) {
         Ok(v1::CaseOutcome::Unspecified | v1::CaseOutcome::Result) => None,
         Ok(v1::CaseOutcome::Refusal) => Some(typed::line(required("reason", &message.reason)?)),
@@ -297,7 +271,7 @@ pub async fn check_off(
     };
     let back =
         AuthorityResponse { refusal, reference: typed::line(&message.reference), ready: message.make_ready };
-    let case = backend.case_typed(&context, &message.case).await?;
+    let case = call.case_typed(&message.case).await?;
     let own = case.placement().filter(|placement| placement.stands != LineStatus::Off);
     let id = match (message.transfer_id.trim(), own) {
         ("", Some(placement)) => placement.transfer.clone(),
@@ -307,42 +281,35 @@ pub async fn check_off(
             refusal.text_en = "The case left on no register: advance the case itself".to_owned();
             return Err(Failure::Refused(refusal));
         }
-        (named, _) => id_from(&backend, named)?,
+        (named, _) => id_from(&call, named)?,
     };
     if case.office_placement().is_some_and(|placement| placement.transfer == id) {
-        backend.expect_sender_informed(&backend.transfer(&id)?)?;
+        call.expect_sender_informed(&call.transfer(&id)?)?;
     }
     let command = Command::CheckOff { case: case.id().to_owned(), back };
-    let (transfer, line, meta) = backend.line_command(&context, request, (&id, case.id()), command).await?;
+    let (transfer, line, meta) = call.line_command((&id, case.id()), command).await?;
     Ok(v1::CheckOffCaseResponse { meta, transfer: Some(transfer), line })
 }
 
 pub async fn cancel(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    mut message: v1::CancelTransferRequest,
-) -> ApiResult<v1::CancelTransferResponse> {
-    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
-    let id = id_from(&backend, &message.transfer_id)?;
-    let (transfer, meta) =
-        backend.transfer_command(&context, request, &id, Command::Cancel, Transfer::is_settled).await?;
+    call: NodeWrite,
+    message: v1::CancelTransferRequest,
+) -> Result<v1::CancelTransferResponse> {
+    let id = id_from(&call, &message.transfer_id)?;
+    let (transfer, meta) = call.transfer_command(&id, Command::Cancel, Transfer::is_settled).await?;
     Ok(v1::CancelTransferResponse { meta, transfer: Some(convert::transfer(&transfer)) })
 }
 
-pub async fn get(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::GetTransferRequest,
-) -> ApiResult<v1::GetTransferResponse> {
-    let id = id_from(&backend, &message.transfer_id)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let meta = backend.read_meta();
-    let transfer = backend.readable_transfer(&context, &id)?;
-    backend.record_read(&context, &format!("transfer {id}"))?;
-    let lines = sheet::cases(&backend, &transfer)?;
-    let world = backend.query.world();
+pub async fn get(call: NodeRead, message: v1::GetTransferRequest) -> Result<v1::GetTransferResponse> {
+    let id = id_from(call.before_barrier(), &message.transfer_id)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let meta = call.read_meta();
+    let transfer = call.readable_transfer(&id)?;
+    call.record_read(&format!("transfer {id}"))?;
+    let lines = sheet::cases(&call, &transfer)?;
+    let world = call.query.world();
     let lines = lines.iter().map(|(line, case)| convert::line(&transfer, line, case, &world.catalogue));
-    let lines = match backend.courier_scope(&context) {
+    let lines = match call.courier_scope() {
         Some(_) => lines.map(for_courier).collect(),
         None => lines.collect(),
     };
@@ -361,42 +328,36 @@ fn for_courier(line: v1::TransferLine) -> v1::TransferLine {
     v1::TransferLine { case, state: state.into(), since: line.since, ..Default::default() }
 }
 
-pub async fn list(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::ListTransfersRequest,
-) -> ApiResult<v1::ListTransfersResponse> {
-    backend.require_level(&context, level::DOCUMENTS).await?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let office = backend.known_office(&context, &message.office).await?;
-    backend.check_scope(&context, &backend.transfer_scope(&context)?, &office)?;
+pub async fn list(call: NodeRead, message: v1::ListTransfersRequest) -> Result<v1::ListTransfersResponse> {
+    call.require_level(level::DOCUMENTS).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let office = call.known_office(&message.office).await?;
+    call.check_scope(&call.transfer_scope()?, &office)?;
     if message.incoming {
-        let meta = backend.read_meta();
-        let after = backend.page(&context, 0, PAGE, office.as_bytes(), &message.page_token)?.after;
+        let meta = call.read_meta();
+        let after = call.page(0, PAGE, office.as_bytes(), &message.page_token)?.after;
         let after = after.as_deref().map(cursor_from).transpose()?;
-        let found = backend.blocking_read(|| {
-            backend.query.snapshot()?.incoming_transfers(&office, after.as_ref(), INCOMING_PAGE)
+        let found = call.blocking_read(|| {
+            call.query.snapshot()?.incoming_transfers(&office, after.as_ref(), INCOMING_PAGE)
         })?;
         let transfers = found.items.iter().map(|(_, one)| convert::transfer(one)).collect();
-        let next =
-            found.next.map(|next| backend.next_page(&context, office.as_bytes(), &cursor_bytes(&next)));
+        let next = found.next.map(|next| call.next_page(office.as_bytes(), &cursor_bytes(&next)));
         return Ok(v1::ListTransfersResponse { meta, transfers, next_page_token: next.unwrap_or_default() });
     }
     let filter = format!("{office} {}", message.unfinished);
-    let page = backend.page(&context, message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
+    let page = call.page(message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
     let from = match page.after {
         None => u32::MAX,
         Some(from) => u32::from_be_bytes(from.try_into().map_err(|_| Failure::page_token_stale())?),
     };
-    let meta = backend.read_meta();
+    let meta = call.read_meta();
     // Read one extra register, which is the start of the next page.
-    let mut found = backend.blocking_read(|| {
-        backend.query.snapshot()?.transfers(&office, message.unfinished, from, page.size + 1)
+    let mut found = call.blocking_read(|| {
+        call.query.snapshot()?.transfers(&office, message.unfinished, from, page.size + 1)
     })?;
     let next = found.get(page.size).and_then(|transfer| parse_id(transfer.id()));
-    let next_page_token = next
-        .map(|(_, n)| backend.next_page(&context, filter.as_bytes(), &n.to_be_bytes()))
-        .unwrap_or_default();
+    let next_page_token =
+        next.map(|(_, n)| call.next_page(filter.as_bytes(), &n.to_be_bytes())).unwrap_or_default();
     found.truncate(page.size);
     Ok(v1::ListTransfersResponse {
         meta,
@@ -405,40 +366,36 @@ pub async fn list(
     })
 }
 
-impl NodeBackend {
+impl NodeWrite {
     /// Sends a command to a register. Returns the register's state once `answered` is true, or when the
     /// deadline is near.
     async fn transfer_command(
         &self,
-        context: &CallContext,
-        request: WriteRequest,
         id: &str,
         command: Command,
         answered: impl Fn(&Transfer) -> bool,
-    ) -> ApiResult<(Transfer, Option<v1::WriteMeta>)> {
+    ) -> Result<(Transfer, Option<v1::WriteMeta>)> {
         // These commands act on every case of the register, so each case's audit trail must have them.
         if matches!(command, Command::HandOver { .. } | Command::Cancel)
             && let Ok(register) = self.transfer(id)
         {
-            register.lines().iter().for_each(|line| context.audit.note_cases(&line.case));
+            register.lines().iter().for_each(|line| self.context.audit.note_cases(&line.case));
         }
         let target = EntityRef { kind: Kind::Transfer, id: id.to_owned() };
-        let (Reply::Done { transfer: id }, meta) =
-            self.command_to::<Transfer>(context, request, target, command).await?
-        else {
+        let (Reply::Done { transfer: id }, meta) = self.command_to::<Transfer>(target, command).await? else {
             return Err(unexpected_reply());
         };
         let committed = meta.map_or(0, |meta| meta.applied_index);
         // The command is committed, but this node lags. A retry with the same request id returns the reply.
         let behind = |_| Failure::Unknown { reason: "NODE_BEHIND".to_owned() };
-        self.cluster.wait_applied(committed, context.deadline).await.map_err(behind)?;
-        let until = context.deadline.checked_sub(RESPONSE_MARGIN).unwrap_or_else(Instant::now);
+        self.node.cluster.wait_applied(committed, self.context.deadline).await.map_err(behind)?;
+        let until = self.context.deadline.checked_sub(RESPONSE_MARGIN).unwrap_or_else(Instant::now);
         loop {
-            let before = self.cluster.applied_index();
+            let before = self.node.cluster.applied_index();
             let transfer = self.transfer(&id)?;
             let over = answered(&transfer) || Instant::now() >= until;
-            if over || self.cluster.wait_applied(before + 1, until).await.is_err() {
-                return Ok((transfer, self.write_meta(self.cluster.applied_index())));
+            if over || self.node.cluster.wait_applied(before + 1, until).await.is_err() {
+                return Ok((transfer, self.write_meta(self.node.cluster.applied_index())));
             }
         }
     }
@@ -447,13 +404,11 @@ impl NodeBackend {
     /// call fails with that refusal.
     async fn line_command(
         &self,
-        context: &CallContext,
-        request: WriteRequest,
         (id, case): (&str, &str),
         command: Command,
-    ) -> ApiResult<(v1::Transfer, Option<v1::TransferLine>, Option<v1::WriteMeta>)> {
+    ) -> Result<(v1::Transfer, Option<v1::TransferLine>, Option<v1::WriteMeta>)> {
         let answered = |transfer: &Transfer| transfer.line(case).is_none_or(|line| !line.awaited);
-        let (transfer, meta) = self.transfer_command(context, request, id, command, answered).await?;
+        let (transfer, meta) = self.transfer_command(id, command, answered).await?;
         let line = transfer.line(case);
         if let Some(refusal) = line.and_then(|line| line.declined.clone()) {
             return Err(Failure::Refused(refusal));

@@ -2,11 +2,11 @@
 
 use super::convert;
 use crate::{
-    backend::{Backend, WriteRequest, unexpected_reply},
-    failure::Failure,
+    backend::unexpected_reply,
+    call::{Call, ReadCall, WriteCall},
+    failure::{Failure, Result},
     features::cases::convert::{stamp_actor, summary},
     lookup::case_ref,
-    middleware::CallContext,
     paging::{cursor_bytes, cursor_from},
     wire,
 };
@@ -26,36 +26,30 @@ use okno_domain::{
 };
 use okno_proto::v1::{self, review_application_request::Verdict as Told};
 use okno_runtime::CaseFilter;
-use std::sync::Arc;
-
-type ApiResult<T> = Result<T, Failure>;
 
 const PAGE: (u32, u32) = (50, 200);
 
-fn service_of<'a>(catalogue: &'a Catalogue, case: &Case) -> ApiResult<&'a Service> {
+fn service_of<'a>(catalogue: &'a Catalogue, case: &Case) -> Result<&'a Service> {
     let code = &case.head().service;
     case.service(catalogue)
         .ok_or_else(|| Failure::Refused(refuse(SERVICE_UNKNOWN).with("service", code.clone())))
 }
 
-impl Backend {
+impl Call {
     /// Returns one page of the cases in the given states whose paper an office holds, with the next page's token.
     /// Without states, it returns the results that must go to another office. Records the read in the audit log.
     async fn cases_in(
         &self,
-        context: &CallContext,
-        (read, office): (Option<&v1::ReadOptions>, &str),
+        office: &str,
         states: &[State],
         (size, token): (u32, &str),
-    ) -> ApiResult<(Vec<Case>, String, Option<v1::ReadMeta>)> {
-        self.require_level(context, level::DOCUMENTS).await?;
-        self.read_barrier(context, read).await?;
-        let office = self.readable_office(context, office).await?;
+    ) -> Result<(Vec<Case>, String, Option<v1::ReadMeta>)> {
+        let office = self.readable_office(office).await?;
         self.platform.expect_replicated(&office)?;
         let names: Vec<_> = states.iter().map(|state| state.name()).collect();
         let subject = format!("list state={} office={office}", names.join(","));
-        let page = self.page(context, size, PAGE, subject.as_bytes(), token)?;
-        self.record_read(context, &subject)?;
+        let page = self.page(size, PAGE, subject.as_bytes(), token)?;
+        self.record_read(&subject)?;
         let own =
             states.iter().map(|state| CaseFilter::State { state: *state, office: Some(office.clone()) });
         // A draft never leaves its office.
@@ -82,8 +76,7 @@ impl Backend {
                 }
             };
             if let Some(cursor) = position {
-                let next =
-                    self.next_page(context, subject.as_bytes(), &[&[place], cursor.as_slice()].concat());
+                let next = self.next_page(subject.as_bytes(), &[&[place], cursor.as_slice()].concat());
                 return Ok((cases, next, meta));
             }
         }
@@ -91,20 +84,18 @@ impl Backend {
     }
 }
 
-pub async fn ready(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::ListReadyCasesRequest,
-) -> ApiResult<v1::ListReadyCasesResponse> {
+pub async fn ready(call: ReadCall, message: v1::ListReadyCasesRequest) -> Result<v1::ListReadyCasesResponse> {
     let purpose = convert::purpose_from(message.purpose)?;
     let states: &[State] = match purpose {
         Purpose::Sets => &[State::Accepted],
         Purpose::Office => &[],
         Purpose::Unclaimed => &[State::Unclaimed, State::ReadyForIssue],
     };
-    let (of, page) = ((message.read.as_ref(), &*message.office), (message.page_size, &*message.page_token));
-    let (found, next_page_token, meta) = backend.cases_in(&context, of, states, page).await?;
-    let world = backend.query.world();
+    call.require_level(level::DOCUMENTS).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let page = (message.page_size, &*message.page_token);
+    let (found, next_page_token, meta) = call.cases_in(&message.office, states, page).await?;
+    let world = call.query.world();
     let authority = typed::code(&message.authority);
     if !authority.is_empty() && world.catalogue.authority(&authority).is_none() {
         let known = world.catalogue.authorities().map(|authority| authority.code.as_str());
@@ -123,7 +114,7 @@ pub async fn ready(
             purpose: convert::purpose(purpose).into(),
             gaps: match purpose {
                 Purpose::Sets => {
-                    convert::gaps(&case.set(service, Medium::Paper).gaps, service, context.language)
+                    convert::gaps(&case.set(service, Medium::Paper).gaps, service, call.context.language)
                 }
                 Purpose::Unclaimed | Purpose::Office => Vec::new(),
             },
@@ -132,15 +123,11 @@ pub async fn ready(
     Ok(v1::ListReadyCasesResponse { meta, cases: cases.collect(), next_page_token })
 }
 
-pub async fn get(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::GetDocumentSetRequest,
-) -> ApiResult<v1::GetDocumentSetResponse> {
+pub async fn get(call: ReadCall, message: v1::GetDocumentSetRequest) -> Result<v1::GetDocumentSetResponse> {
     let id = case_ref(&message.case_id)?.id;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let read = backend.readable_case(&context, &id)?;
-    let (case, world, language) = (&read.value, backend.query.world(), context.language);
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let read = call.readable_case(&id)?;
+    let (case, world, language) = (&read.value, call.query.world(), call.context.language);
     let service = service_of(&world.catalogue, case)?;
     let set = case.set(service, Medium::Paper);
     let placement = case
@@ -150,7 +137,7 @@ pub async fn get(
     let sent = sending.map(|(sending, _)| sending.reason.as_str());
     let reason = placement.map(|_| case.incomplete_reason(&world.catalogue)).or(sent);
     Ok(v1::GetDocumentSetResponse {
-        meta: backend.read_meta_at(read.applied_index),
+        meta: call.read_meta_at(read.applied_index),
         authority: service.authority.clone(),
         documents: set
             .documents
@@ -170,16 +157,14 @@ pub async fn get(
 }
 
 pub async fn send(
-    backend: Arc<Backend>,
-    context: CallContext,
-    mut message: v1::SendDocumentSetRequest,
-) -> ApiResult<v1::SendDocumentSetResponse> {
-    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    call: WriteCall,
+    message: v1::SendDocumentSetRequest,
+) -> Result<v1::SendDocumentSetResponse> {
     let target = case_ref(&message.case_id)?;
-    backend.read_barrier(&context, None).await?;
-    let case = backend.stored_case(&target.id)?;
-    backend.check_case(&context, &case)?;
-    let world = backend.query.world();
+    call.read_barrier(None).await?;
+    let case = call.stored_case(&target.id)?;
+    call.check_case(&case)?;
+    let world = call.query.world();
     let service = service_of(&world.catalogue, &case)?;
     let (code, reason) = (typed::code(&message.ask), typed::line(&message.reason));
     // If the service has no outbound request with this code, the command is sent anyway. The case then
@@ -187,7 +172,7 @@ pub async fn send(
     let ask = set_groups(&world.catalogue, &service.code).find(|ask| code.is_empty() || ask.code == code);
     let set = case.set(service, Medium::Channel);
     let number = case.head().public_number().map(|number| number.to_string()).unwrap_or_default();
-    let application = (backend.case_answers(&case)?.map(|(_, answers)| answers), case.fee(&world.catalogue));
+    let application = (call.case_answers(&case)?.map(|(_, answers)| answers), case.fee(&world.catalogue));
     let body = RequestBody {
         subject: format!("Комплект документов по делу {number}"),
         key: target.id.clone(),
@@ -205,7 +190,7 @@ pub async fn send(
         documents: set.documents,
         bodies: vec![body; ask.map_or(0, |ask| ask.requests.len())],
     };
-    match backend.command_to::<Case>(&context, request, target, Command::SendSet(Box::new(dispatch))).await? {
+    match call.command_to::<Case>(target, Command::SendSet(Box::new(dispatch))).await? {
         (Reply::Asked { asking, state }, meta) => {
             Ok(v1::SendDocumentSetResponse { meta, asking, state: wire::state(state).into() })
         }
@@ -213,13 +198,11 @@ pub async fn send(
     }
 }
 
-pub async fn inbox(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::ListInboxRequest,
-) -> ApiResult<v1::ListInboxResponse> {
-    let (of, page) = ((message.read.as_ref(), &*message.office), (message.page_size, &*message.page_token));
-    let (found, next_page_token, meta) = backend.cases_in(&context, of, &[State::Draft], page).await?;
+pub async fn inbox(call: ReadCall, message: v1::ListInboxRequest) -> Result<v1::ListInboxResponse> {
+    call.require_level(level::DOCUMENTS).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let page = (message.page_size, &*message.page_token);
+    let (found, next_page_token, meta) = call.cases_in(&message.office, &[State::Draft], page).await?;
     let entries = found.iter().filter(|case| case.is_in_inbox()).map(|case| v1::InboxEntry {
         case: Some(summary(case)),
         opened_by: case.head().opened.as_ref().and_then(stamp_actor),
@@ -229,11 +212,9 @@ pub async fn inbox(
 }
 
 pub async fn review(
-    backend: Arc<Backend>,
-    context: CallContext,
-    mut message: v1::ReviewApplicationRequest,
-) -> ApiResult<v1::ReviewApplicationResponse> {
-    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    call: WriteCall,
+    message: v1::ReviewApplicationRequest,
+) -> Result<v1::ReviewApplicationResponse> {
     let target = case_ref(&message.case_id)?;
     let verdict = match message.verdict {
         Some(Told::AskForPapers(requested)) => ReviewResult::PapersAsked {
@@ -249,6 +230,6 @@ pub async fn review(
             ));
         }
     };
-    let (_, meta) = backend.command_to::<Case>(&context, request, target, Command::Review(verdict)).await?;
+    let (_, meta) = call.command_to::<Case>(target, Command::Review(verdict)).await?;
     Ok(v1::ReviewApplicationResponse { meta })
 }

@@ -3,9 +3,9 @@
 use super::convert::{document_name, incomplete_reason};
 use crate::{
     backend::Backend,
-    failure::{Failure, Language},
+    call::Call,
+    failure::{Language, Result},
     features::forms::sheets,
-    middleware::CallContext,
     written,
 };
 use okno_domain::case::ledger::custody::{Holder, Item};
@@ -17,10 +17,9 @@ use okno_domain::{
     transfer::{Line, Purpose, Transfer},
 };
 use okno_templates::{Form, data};
-use std::sync::Arc;
 
 /// Returns the lines of a register, each with its case.
-pub fn cases<'a>(backend: &Backend, transfer: &'a Transfer) -> Result<Vec<(&'a Line, Case)>, Failure> {
+pub fn cases<'a>(backend: &Backend, transfer: &'a Transfer) -> Result<Vec<(&'a Line, Case)>> {
     backend.blocking_read(|| {
         let snapshot = backend.query.snapshot()?;
         let mut found = Vec::new();
@@ -33,15 +32,11 @@ pub fn cases<'a>(backend: &Backend, transfer: &'a Transfer) -> Result<Vec<(&'a L
 
 /// Prints the register's current state. The returned file is on a quorum, but the register does not refer to
 /// it yet.
-pub async fn print(
-    backend: &Arc<Backend>,
-    context: &CallContext,
-    transfer: &Transfer,
-) -> Result<FileRef, Failure> {
-    let world = backend.query.world();
+pub async fn print(call: &Call, transfer: &Transfer) -> Result<FileRef> {
+    let world = call.query.world();
     let root = transfer.head();
     let office = world.directory.office(transfer.office());
-    let rows = cases(backend, transfer)?.into_iter().map(|(line, case)| {
+    let rows = cases(call, transfer)?.into_iter().map(|(line, case)| {
         let service = case.service(&world.catalogue);
         let contact =
             case.applicants().next().map(|applicant| applicant.contact().clone()).unwrap_or_default();
@@ -75,8 +70,8 @@ pub async fn print(
     });
     let rows: Vec<_> = rows.collect();
     let only = rows.first().filter(|first| rows.iter().all(|row| row.service == first.service));
-    let officer = context.caller().id.to_string();
-    let today = local_date(backend.query.applied().1, office.map_or(0, |office| office.utc_offset_minutes));
+    let officer = call.caller().id.to_string();
+    let today = local_date(call.query.applied().1, office.map_or(0, |office| office.utc_offset_minutes));
     let sheet = data::Register {
         number: root.number.clone(),
         date: today.strftime("%d.%m.%Y").to_string(),
@@ -96,7 +91,7 @@ pub async fn print(
         Purpose::Sets | Purpose::Office => Form::TransferRegister,
         Purpose::Unclaimed => Form::UnclaimedRegister,
     };
-    Ok(backend.print_form(context, transfer.office(), form, None, sheet).await?.file)
+    Ok(call.print_form(transfer.office(), form, None, sheet).await?.file)
 }
 
 fn describe_set(case: &Case, service: &Service) -> String {

@@ -3,17 +3,16 @@
 use super::watch;
 use crate::{
     access::grants::Outsider,
-    failure::{Failure, Language},
+    call::{NodeCall, NodeRead},
+    failure::{Failure, Language, Result},
     lookup::case_ref,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     rpc::Routes,
     wire::{self, actor},
 };
 use futures::Stream;
 use okno_proto::v1;
 use okno_runtime::{CaseFilter, HistoryEntry};
-use std::{pin::Pin, sync::Arc};
+use std::pin::Pin;
 use tonic::Status;
 
 /// The default and maximum number of commits on a history page. Each commit has a few events.
@@ -23,42 +22,40 @@ const HISTORY_PAGE: (u32, u32) = (100, 500);
 const HISTORY_PAGE_BYTES: usize = 2 * 1024 * 1024;
 
 async fn get_case_history(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::GetCaseHistoryRequest,
-) -> Result<v1::GetCaseHistoryResponse, Failure> {
+) -> Result<v1::GetCaseHistoryResponse> {
     let target = case_ref(&message.case_id)?;
     let filter = target.id.as_bytes();
-    let page = backend.page(&context, message.page_size, HISTORY_PAGE, filter, &message.page_token)?;
+    let page = call.page(message.page_size, HISTORY_PAGE, filter, &message.page_token)?;
     let after = match page.after {
         None => 0,
         Some(position) => u64::from_be_bytes(position.try_into().map_err(|_| Failure::page_token_stale())?),
     };
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let meta = backend.read_meta();
-    backend.readable_case(&context, &target.id)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let meta = call.read_meta();
+    call.readable_case(&target.id)?;
     // Reads one more than the page holds, to know whether there is another page.
-    let found = backend.blocking_read(|| backend.query.history(&target, after, page.size + 1))?;
+    let found = call.blocking_read(|| call.query.history(&target, after, page.size + 1))?;
     let (mut events, mut bytes, mut shown) = (Vec::new(), 0, 0);
     while shown < found.len().min(page.size) && bytes < HISTORY_PAGE_BYTES {
-        for event in journal_events(&found[shown], backend.outsider(context.caller()), context.language) {
+        for event in journal_events(&found[shown], call.outsider(call.caller()), call.context.language) {
             bytes += prost::Message::encoded_len(&event);
             events.push(event);
         }
         shown += 1;
     }
     let next_page_token = match found[..shown].last() {
-        Some(last) if shown < found.len() => backend.next_page(&context, filter, &last.index.to_be_bytes()),
+        Some(last) if shown < found.len() => call.next_page(filter, &last.index.to_be_bytes()),
         _ => String::new(),
     };
     Ok(v1::GetCaseHistoryResponse { meta, events, next_page_token })
 }
 
 async fn watch_cases(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeCall,
     mut message: v1::WatchCasesRequest,
-) -> Result<Pin<Box<dyn Stream<Item = Result<v1::WatchCasesResponse, Status>> + Send>>, Failure> {
+) -> Result<Pin<Box<dyn Stream<Item = Result<v1::WatchCasesResponse, Status>> + Send>>> {
     // A lagging node must not report a new case as unknown, or a newly assigned office as foreign. It
     // therefore first catches up with the resume token, or with all writes acknowledged before the call.
     let consistency = match message.resume_token.is_empty() {
@@ -68,26 +65,26 @@ async fn watch_cases(
     let options =
         v1::ReadOptions { consistency: consistency.into(), resume_token: message.resume_token.clone() };
     if message.case_id.is_empty() {
-        backend.read_barrier(&context, Some(&options)).await?;
+        call.read_barrier(Some(&options)).await?;
         if !message.office.is_empty() {
-            message.office = backend.resolve_office(&message.office);
+            message.office = call.resolve_office(&message.office);
             // An office that is not in the directory and has no cases would never produce an event.
             let of_office = CaseFilter::Office(message.office.clone());
-            let found = backend.blocking_read(|| backend.query.list_cases(&of_office, None, 1))?;
+            let found = call.blocking_read(|| call.query.list_cases(&of_office, None, 1))?;
             if found.cases.is_empty() {
-                backend.expect_office(&context, &message.office).await?;
+                call.expect_office(&message.office).await?;
             }
         }
         // The stream checks the caller's scope when it starts and for each change.
-        context.audit.access_granted();
-        backend.record_read(&context, &format!("watch office={}", message.office))?;
+        call.context.audit.access_granted();
+        call.record_read(&format!("watch office={}", message.office))?;
     } else {
         let target = case_ref(&message.case_id)?;
-        backend.read_barrier(&context, Some(&options)).await?;
-        backend.readable_case(&context, &target.id)?;
+        call.read_barrier(Some(&options)).await?;
+        call.readable_case(&target.id)?;
         message.case_id = target.id;
     }
-    watch::start(&backend, context, &message)
+    watch::start(&call, &message)
 }
 
 /// Converts a commit's events into human-readable journal events.

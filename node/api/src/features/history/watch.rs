@@ -7,10 +7,10 @@
 use crate::{
     access::{grants::Visibility, scope::Scope},
     backend::Backend,
-    failure::{Failure, Language},
+    call::Call,
+    failure::{Failure, Language, Result},
     features::history,
     journal_stream::{self, BATCH_DELAY, Subscriber, Wakeup},
-    middleware::CallContext,
     wire,
 };
 use futures::Stream;
@@ -41,28 +41,24 @@ pub type WatchStream = Pin<Box<dyn Stream<Item = Result<v1::WatchCasesResponse, 
 
 /// Starts a watch. If `message.case_id` is set, the caller must already have validated it and checked access
 /// to the case.
-pub fn start(
-    backend: &Arc<Backend>,
-    context: CallContext,
-    message: &v1::WatchCasesRequest,
-) -> Result<WatchStream, Failure> {
-    let scope = backend.scope(&context)?;
-    if !message.office.is_empty() && !backend.check_granted_office(&context, &message.office)? {
-        backend.check_scope(&context, &scope, &message.office)?;
+pub fn start(call: &Call, message: &v1::WatchCasesRequest) -> Result<WatchStream> {
+    let scope = call.scope()?;
+    if !message.office.is_empty() && !call.check_granted_office(&message.office)? {
+        call.check_scope(&scope, &message.office)?;
     }
-    let permit = backend.take_watch(&context)?;
+    let permit = call.take_watch()?;
     let after = match message.resume_token.as_str() {
-        "" => backend.query.applied().0,
-        token => backend.tokens.decode_resume(token).map_err(|_| Failure::page_token_stale())?,
+        "" => call.query.applied().0,
+        token => call.tokens.decode_resume(token).map_err(|_| Failure::page_token_stale())?,
     };
     let watch = |subscriber| {
         let watch = Watch {
-            backend: backend.clone(),
-            language: context.language,
+            backend: call.backend.clone(),
+            language: call.context.language,
             case: Some(message.case_id.clone()).filter(|id| !id.is_empty()),
             office: Some(message.office.clone()).filter(|office| !office.is_empty()),
             scope,
-            caller: context.caller().clone(),
+            caller: call.caller().clone(),
             after,
             states: HashMap::new(),
             hidden: HashMap::new(),
@@ -72,7 +68,7 @@ pub fn start(
         };
         watch.run()
     };
-    Ok(journal_stream::stream(permit, context.language, watch))
+    Ok(journal_stream::stream(permit, call.context.language, watch))
 }
 
 struct Watch {
@@ -173,7 +169,7 @@ impl Watch {
     }
 
     /// Like [`Self::read_batch`], but passes over the recent commits of cases that a portal did not open.
-    async fn read_next(&self) -> Result<(Vec<CaseCommit>, u64), Failure> {
+    async fn read_next(&self) -> Result<(Vec<CaseCommit>, u64)> {
         if !self.is_of_own_cases() {
             return self.read_batch(ROWS_MAX);
         }
@@ -188,7 +184,7 @@ impl Watch {
 
     /// Reads the next batch of the journal. Returns the commits that changed cases, and the index up to which
     /// it has read.
-    fn read_batch(&self, rows: usize) -> Result<(Vec<CaseCommit>, u64), Failure> {
+    fn read_batch(&self, rows: usize) -> Result<(Vec<CaseCommit>, u64)> {
         if let Some(id) = &self.case {
             let through = self.backend.query.applied().0;
             let target = EntityRef { kind: Kind::Case, id: id.clone() };
@@ -257,7 +253,7 @@ impl Watch {
     }
 
     /// Returns what the caller may see of a commit, and the case's state before it. Returns `None` if the commit is skipped.
-    fn judge(&mut self, commit: &CaseCommit) -> Result<Option<(Visibility, State)>, Failure> {
+    fn judge(&mut self, commit: &CaseCommit) -> Result<Option<(Visibility, State)>> {
         let (backend, directory) = (self.backend.clone(), self.backend.query.world().directory.version());
         let is_hidden = |hidden: &Hidden| hidden.directory == directory && commit.index <= hidden.through;
         if self.hidden.get(&commit.id).is_some_and(is_hidden) {
@@ -304,7 +300,7 @@ impl Watch {
 
     /// Judges an erased case by its opening, which the journal keeps without personal data. An outside system that reached the
     /// case learns of the erasure, so that it can destroy its own copy.
-    fn visibility_of_erased(&self, id: &str) -> Result<Visibility, Failure> {
+    fn visibility_of_erased(&self, id: &str) -> Result<Visibility> {
         let (target, mut case) = (EntityRef { kind: Kind::Case, id: id.to_owned() }, Case::empty(id));
         for entry in self.backend.blocking_read(|| self.backend.query.history(&target, 0, 1))? {
             if let Some(AnyEvent::Case(opened @ Event::Opened(_))) = entry.events.first() {
@@ -315,7 +311,7 @@ impl Watch {
     }
 
     /// Finds the state before a commit in the case's history.
-    fn state_before(&self, commit: &CaseCommit) -> Result<State, Failure> {
+    fn state_before(&self, commit: &CaseCommit) -> Result<State> {
         let (target, mut state, mut after) =
             (EntityRef { kind: Kind::Case, id: commit.id.clone() }, State::Draft, 0);
         loop {

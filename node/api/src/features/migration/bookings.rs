@@ -2,10 +2,9 @@
 
 use super::{admit, as_caller, convert, outcome, preview, row_missing};
 use crate::{
-    backend::{Backend, WriteRequest, unexpected_reply},
-    failure::Failure,
-    middleware::CallContext,
-    node_backend::NodeBackend,
+    backend::unexpected_reply,
+    call::{Call, NodeWrite},
+    failure::Result,
 };
 use okno_domain::{
     entity::{Entity, EntityRef, Kind},
@@ -13,23 +12,18 @@ use okno_domain::{
     time::local_date,
 };
 use okno_proto::v1::{self, ImportEffect};
-use std::sync::Arc;
 
 fn queue_ref(row: &v1::BookingRow) -> EntityRef {
     EntityRef { kind: Kind::Queue, id: row.office.clone() }
 }
 
-pub(super) async fn check(
-    backend: &Backend,
-    context: &CallContext,
-    row: &v1::BookingRow,
-) -> Result<v1::ImportOutcome, Failure> {
+pub(super) async fn check(call: &Call, row: &v1::BookingRow) -> Result<v1::ImportOutcome> {
     let (old, this) = (convert::old_booking_from(row)?, queue_ref(row));
-    let offset = backend.query.world().directory.office(&row.office).map_or(0, |one| one.utc_offset_minutes);
+    let offset = call.query.world().directory.office(&row.office).map_or(0, |one| one.utc_offset_minutes);
     let subset = Subset::Bookings(Some(local_date(old.slot_ms, offset)));
-    let queue = backend.queue_of(context, &row.office, subset).await?;
+    let queue = call.queue_of(&row.office, subset).await?;
     let queue = queue.map_or_else(|| Queue::empty(&row.office), |read| read.value);
-    let decision = preview(backend, context, (&this, &queue), &Command::ImportBooking(Box::new(old)))?;
+    let decision = preview(call, (&this, &queue), &Command::ImportBooking(Box::new(old)))?;
     let Reply::Booking(booking) = decision.reply else { return Err(unexpected_reply()) };
     if queue.booking(&booking.booking).is_some() {
         return Ok(v1::ImportOutcome {
@@ -37,9 +31,9 @@ pub(super) async fn check(
             ..outcome(ImportEffect::Unchanged)
         });
     }
-    let hindrance = as_caller(backend, context, &this, |domain| Ok(queue.hindrance(&booking, domain)))?;
+    let hindrance = as_caller(call, &this, |domain| Ok(queue.hindrance(&booking, domain)))?;
     let remark = hindrance.map(|_| {
-        context.language.t(
+        call.context.language.t(
             "В это время офис закрыт, или услугу не обслуживает ни одно окно",
             "The office is closed at that time, or no window serves the service",
         )
@@ -51,18 +45,17 @@ pub(super) async fn check(
 }
 
 pub(super) async fn import(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::ImportBookingRequest,
-) -> Result<v1::ImportBookingResponse, Failure> {
-    admit(&backend, &context, None).await?;
+) -> Result<v1::ImportBookingResponse> {
+    call.read_barrier(None).await?;
+    admit(&call).await?;
     let row = message.row.ok_or_else(row_missing)?;
-    let mut outcome = check(&backend, &context, &row).await?;
-    let mut meta = backend.write_meta(backend.platform.applied_index());
+    let mut outcome = check(&call, &row).await?;
+    let mut meta = call.write_meta(call.platform.applied_index());
     if outcome.effect() == ImportEffect::Created {
         let command = Command::ImportBooking(Box::new(convert::old_booking_from(&row)?));
-        match backend.command_to::<Queue>(&context, request, queue_ref(&row), command).await? {
+        match call.command_to::<Queue>(queue_ref(&row), command).await? {
             (Reply::Booking(booking), written) => {
                 (outcome.number, meta) = (booking.booking.code.clone(), written)
             }

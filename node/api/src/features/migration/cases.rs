@@ -2,11 +2,10 @@
 
 use super::{admit, convert, outcome, preview, row_missing};
 use crate::{
-    backend::{Backend, WriteRequest},
-    failure::{Failure, Language},
+    backend::Backend,
+    call::{Call, NodeRead, NodeWrite},
+    failure::{Failure, Language, Result},
     features::cases::convert::number,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     paging::{cursor_bytes, cursor_from},
 };
 use okno_domain::{
@@ -17,10 +16,7 @@ use okno_domain::{
 use okno_infra::identity;
 use okno_proto::v1::{self, ImportEffect};
 use okno_runtime::{CaseFilter, query::old_numbers::ImportTarget};
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 const EXPORT_PAGE: (u32, u32) = (200, 200);
 /// The states of the cases that are exported, in the order of the pages.
@@ -38,31 +34,27 @@ const OPEN: [State; 8] = [
 const NUMBER_WAIT_MAX: Duration = Duration::from_secs(3);
 const NUMBER_PAUSE: Duration = Duration::from_millis(10);
 
-fn load(backend: &Backend, id: &str) -> Result<Option<Case>, Failure> {
+fn load(backend: &Backend, id: &str) -> Result<Option<Case>> {
     Ok(backend.query.case(id).map_err(|error| backend.storage_failure(error))?.map(|read| read.value))
 }
 
 /// Returns what importing a case would do, and the entity that needs the command, if any does.
-pub(super) async fn check(
-    backend: &Backend,
-    context: &CallContext,
-    old: &OldCase,
-) -> Result<(Option<EntityRef>, v1::ImportOutcome), Failure> {
-    let language = context.language;
-    backend.ensure_key().await;
-    let world = backend.query.world();
+pub(super) async fn check(call: &Call, old: &OldCase) -> Result<(Option<EntityRef>, v1::ImportOutcome)> {
+    let language = call.context.language;
+    call.ensure_key().await;
+    let world = call.query.world();
     let no_key = || Failure::not_applied("NODE_BEHIND", Duration::from_secs(1), "the cluster has no key yet");
-    let target = backend.query.snapshot().and_then(|snapshot| snapshot.import_target(&world.directory, old));
+    let target = call.query.snapshot().and_then(|snapshot| snapshot.import_target(&world.directory, old));
     let command = Command::Import(Box::new(old.clone()));
     let skipped = |remark: &str| v1::ImportOutcome {
         remarks: vec![remark.to_owned()],
         ..outcome(ImportEffect::Unchanged)
     };
-    let this = match target.map_err(|error| backend.storage_failure(error))?.ok_or_else(no_key)? {
+    let this = match target.map_err(|error| call.storage_failure(error))?.ok_or_else(no_key)? {
         ImportTarget::New(this) => this,
         ImportTarget::Known(this, case) => {
             if !case.is_same_application(old) {
-                preview(backend, context, (&this, &*case), &command)?;
+                preview(call, (&this, &*case), &command)?;
             }
             return Ok((Some(this), unchanged(&case, old, language)));
         }
@@ -86,9 +78,9 @@ pub(super) async fn check(
             ));
         }
     };
-    super::take_back::expect_no_request_about(backend, old)?;
+    super::take_back::expect_no_request_about(call, old)?;
     let mut created = outcome(ImportEffect::Created);
-    for event in preview(backend, context, (&this, &Case::empty(&this.id)), &command)?.events {
+    for event in preview(call, (&this, &Case::empty(&this.id)), &command)?.events {
         match event {
             Event::Opened(opened) => created.warnings = opened.warnings,
             Event::Imported(imported) if matches!(&imported.life, Lifecycle::Suspended(pause) if pause.reason.is_empty()) =>
@@ -127,40 +119,39 @@ fn unchanged(case: &Case, old: &OldCase, language: Language) -> v1::ImportOutcom
 }
 
 pub(super) async fn import(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::ImportCaseRequest,
-) -> Result<v1::ImportCaseResponse, Failure> {
-    admit(&backend, &context, None).await?;
+) -> Result<v1::ImportCaseResponse> {
+    call.read_barrier(None).await?;
+    admit(&call).await?;
     let mut old = convert::old_case_from(message.row.ok_or_else(row_missing)?)?;
-    old.decide_by.take_if(|_| backend.platform.level() < okno_domain::level::LEDGERS);
-    let (target, mut outcome) = check(&backend, &context, &old).await?;
+    old.decide_by.take_if(|_| call.platform.level() < okno_domain::level::LEDGERS);
+    let (target, mut outcome) = check(&call, &old).await?;
     // A retry must get the reply of its first attempt, and a case without a number asks for one again.
-    let Some(target) = target.filter(|_| outcome.number.is_empty() || request.attempt > 1) else {
-        let meta = backend.write_meta(backend.platform.applied_index());
+    let Some(target) = target.filter(|_| outcome.number.is_empty() || call.request.attempt > 1) else {
+        let meta = call.write_meta(call.platform.applied_index());
         return Ok(v1::ImportCaseResponse { meta, outcome: Some(outcome) });
     };
     let command = Command::Import(Box::new(old));
-    let (reply, meta) = backend.command_to::<Case>(&context, request, target.clone(), command).await?;
+    let (reply, meta) = call.command_to::<Case>(target.clone(), command).await?;
     if let Reply::Opened { warnings, .. } = reply {
         (outcome.effect, outcome.warnings) = (ImportEffect::Created.into(), warnings);
     } else {
         outcome.set_effect(ImportEffect::Unchanged);
     }
-    outcome.number = wait_for_number(&backend, &context, &target.id).await?;
+    outcome.number = wait_for_number(&call, &target.id).await?;
     Ok(v1::ImportCaseResponse { meta, outcome: Some(outcome) })
 }
 
 /// Returns a new case's number, or an empty text if it is late. Waiting for it also keeps an import from filling the
 /// short list of cases that wait for the office's next block of numbers.
-async fn wait_for_number(backend: &Backend, context: &CallContext, id: &str) -> Result<String, Failure> {
+async fn wait_for_number(call: &Call, id: &str) -> Result<String> {
     let now = Instant::now();
-    let until = now + NUMBER_WAIT_MAX.min(context.deadline.saturating_duration_since(now) / 2);
+    let until = now + NUMBER_WAIT_MAX.min(call.context.deadline.saturating_duration_since(now) / 2);
     let mut pause = NUMBER_PAUSE;
     loop {
         tokio::time::sleep(pause).await;
-        let number = load(backend, id)?.as_ref().map(number).unwrap_or_default();
+        let number = load(call, id)?.as_ref().map(number).unwrap_or_default();
         pause += NUMBER_PAUSE;
         if !number.is_empty() || Instant::now() + pause >= until {
             return Ok(number);
@@ -169,28 +160,26 @@ async fn wait_for_number(backend: &Backend, context: &CallContext, id: &str) -> 
 }
 
 pub(super) async fn export(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::ExportCasesRequest,
-) -> Result<v1::ExportCasesResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let office = backend.readable_office(&context, &message.office).await?;
-    let (caller, world) = (context.caller(), backend.query.world());
+) -> Result<v1::ExportCasesResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let office = call.readable_office(&message.office).await?;
+    let (caller, world) = (call.caller(), call.query.world());
     let role = world.directory.person(&caller.id).map(|person| person.role);
     if caller.kind == identity::Kind::Operator && role == Some(Role::Officer) {
         let (russian, english) = ("Дела выгружает руководитель", "an officer does not export cases");
         return Err(Failure::refused(RefusalClass::PermissionDenied, "ACCESS_DENIED", russian, english));
     }
-    backend.record_read(&context, &format!("export office={office}"))?;
-    let page =
-        backend.page(&context, message.page_size, EXPORT_PAGE, office.as_bytes(), &message.page_token)?;
+    call.record_read(&format!("export office={office}"))?;
+    let page = call.page(message.page_size, EXPORT_PAGE, office.as_bytes(), &message.page_token)?;
     // A position is the index of a state, followed by the cursor within that state, if any.
     let position = page.after.as_deref().unwrap_or(&[0]);
     let (&at, cursor) = position.split_first().ok_or_else(Failure::page_token_stale)?;
     let state = *OPEN.get(usize::from(at)).ok_or_else(Failure::page_token_stale)?;
     let after = (!cursor.is_empty()).then(|| cursor_from(cursor)).transpose()?;
     let filter = CaseFilter::State { state, office: Some(office.clone()) };
-    let found = backend.blocking_read(|| backend.query.list_cases(&filter, after.as_ref(), page.size))?;
+    let found = call.blocking_read(|| call.query.list_cases(&filter, after.as_ref(), page.size))?;
     let next = match &found.next {
         Some(cursor) => Some([vec![at], cursor_bytes(cursor)].concat()),
         None => (usize::from(at) + 1 < OPEN.len()).then(|| vec![at + 1]),
@@ -201,16 +190,14 @@ pub(super) async fn export(
     let (mut drafts, mut finished) = (0, 0);
     for state in State::ALL.into_iter().filter(|state| next.is_none() && !OPEN.contains(state)) {
         let total = if state == State::Draft { &mut drafts } else { &mut finished };
-        *total += backend.blocking_read(|| backend.query.snapshot()?.count_cases(&office, state))?;
+        *total += call.blocking_read(|| call.query.snapshot()?.count_cases(&office, state))?;
     }
     Ok(v1::ExportCasesResponse {
         drafts: u32::try_from(drafts).unwrap_or(u32::MAX),
         finished: u32::try_from(finished).unwrap_or(u32::MAX),
-        meta: backend.read_meta_at(found.applied_index),
+        meta: call.read_meta_at(found.applied_index),
         cases: cases.into_iter().map(|case| convert::exported(case, &world.catalogue, offset)).collect(),
-        next_page_token: next
-            .map(|next| backend.next_page(&context, office.as_bytes(), &next))
-            .unwrap_or_default(),
+        next_page_token: next.map(|next| call.next_page(office.as_bytes(), &next)).unwrap_or_default(),
         blocked: u32::try_from(blocked.len()).unwrap_or(u32::MAX),
     })
 }

@@ -3,7 +3,8 @@
 use super::{admit, check_entry, convert, directory_ref, outcome, row_missing};
 use crate::{
     backend::{Backend, WriteRequest},
-    failure::Failure,
+    call::{Call, NodeWrite},
+    failure::{Failure, Result},
     features::{
         cases::convert::number,
         directory::{
@@ -11,8 +12,6 @@ use crate::{
             expect_no_cases,
         },
     },
-    middleware::CallContext,
-    node_backend::NodeBackend,
     preview::preview,
 };
 use okno_domain::{
@@ -34,7 +33,6 @@ use okno_proto::{
     v1::{self, ImportEffect, take_back_import_request::Row},
 };
 use okno_runtime::{CaseFilter, query::old_numbers::ImportTarget};
-use std::sync::Arc;
 
 /// The number of a case's commits in which a person's work is looked for. A case that nobody works on has far fewer.
 const HISTORY_MAX: usize = 256;
@@ -53,28 +51,25 @@ fn conflict() -> Failure {
 }
 
 pub(super) async fn take_back(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::TakeBackImportRequest,
-) -> Result<v1::TakeBackImportResponse, Failure> {
-    admit(&backend, &context, None).await?;
-    backend.require_level(&context, level::PARTIES).await?;
+) -> Result<v1::TakeBackImportResponse> {
+    call.read_barrier(None).await?;
+    admit(&call).await?;
+    call.require_level(level::PARTIES).await?;
     let (mut meta, seen_version) =
-        (backend.write_meta(backend.platform.applied_index()), backend.query.world().directory.version());
+        (call.write_meta(call.platform.applied_index()), call.query.world().directory.version());
     let planned = match message.row.ok_or_else(row_missing)? {
         Row::Office(row) => {
             let removal = directory::Command::RemoveOffice { code: row.code.clone() };
-            of_entry(&backend, &context, removal, office_from(Some(row)).map(directory::Command::PutOffice))
-                .await?
+            of_entry(&call, removal, office_from(Some(row)).map(directory::Command::PutOffice)).await?
         }
         Row::Person(row) => {
             let removal = directory::Command::RemovePerson { id: row.person_id.clone() };
-            of_entry(&backend, &context, removal, person_from(Some(row)).map(directory::Command::PutPerson))
-                .await?
+            of_entry(&call, removal, person_from(Some(row)).map(directory::Command::PutPerson)).await?
         }
-        Row::OpenCase(row) => of_case(&backend, &context, row, message.replace)?,
-        Row::Booking(row) => of_booking(&backend, &context, &row, message.replace).await?,
+        Row::OpenCase(row) => of_case(&call, row, message.replace)?,
+        Row::Booking(row) => of_booking(&call, &row, message.replace).await?,
     };
     let Some((target, command, number)) = planned else {
         return Ok(v1::TakeBackImportResponse { meta, outcome: Some(outcome(ImportEffect::Unchanged)) });
@@ -82,16 +77,17 @@ pub(super) async fn take_back(
     match command {
         _ if message.dry_run => {}
         AnyCommand::Directory(command) => {
-            meta = backend
-                .directory_command(
-                    &context,
-                    WriteRequest { seen_version, workstation: UNDO_WORKSTATION.to_owned(), ..request },
-                    command,
-                )
+            meta = call
+                .with_request(WriteRequest {
+                    seen_version,
+                    workstation: UNDO_WORKSTATION.to_owned(),
+                    ..call.request.clone()
+                })
+                .directory_command(command)
                 .await?
                 .0;
         }
-        command => meta = backend.command(&context, request, target, command).await?.1,
+        command => meta = call.command(target, command).await?.1,
     }
     Ok(v1::TakeBackImportResponse {
         meta,
@@ -101,12 +97,11 @@ pub(super) async fn take_back(
 
 /// Plans the return of an office or a person to the state before an import. `removal` names the entry, and `row` is its import.
 async fn of_entry(
-    backend: &NodeBackend,
-    context: &CallContext,
+    call: &NodeWrite,
     removal: directory::Command,
-    row: Result<directory::Command, Failure>,
-) -> Result<Planned, Failure> {
-    let changes = backend.blocking_read(|| backend.query.snapshot()?.last_changes(&removal.parts()))?;
+    row: Result<directory::Command>,
+) -> Result<Planned> {
+    let changes = call.blocking_read(|| call.query.snapshot()?.last_changes(&removal.parts()))?;
     let is_import = |origin: &Origin| origin.workstation == okno_client::IMPORT_WORKSTATION;
     let command = match &changes[..] {
         [(_, last), (_, before)] if !is_import(last) && is_import(before) && is_edit(&changes[0]) => {
@@ -118,33 +113,30 @@ async fn of_entry(
         [_, (Event::PersonPut(person), _)] => directory::Command::PutPerson(person.as_ref().clone()),
         _ => removal,
     };
-    if !row
-        .and_then(|row| check_entry(backend, context, row))
-        .is_ok_and(|one| one.effect() == ImportEffect::Unchanged)
-    {
+    if !row.and_then(|row| check_entry(call, row)).is_ok_and(|one| one.effect() == ImportEffect::Unchanged) {
         return Err(conflict());
     }
     match &command {
         directory::Command::RemoveOffice { code } => {
-            expect_no_cases(backend, code).map_err(|_| in_use())?;
-            let queue = backend.queue_of(context, code, Subset::Bookings(None)).await?;
+            expect_no_cases(&call.node, code).map_err(|_| in_use())?;
+            let queue = call.queue_of(code, Subset::Bookings(None)).await?;
             if queue.is_some_and(|read| read.value.bookings().any(|one| one.state == BookingState::Booked)) {
                 return Err(in_use());
             }
         }
         directory::Command::RemovePerson { id } => {
-            let cases = backend
-                .blocking_read(|| backend.query.list_cases(&CaseFilter::Officer(id.clone()), None, 1))?
+            let cases = call
+                .blocking_read(|| call.query.list_cases(&CaseFilter::Officer(id.clone()), None, 1))?
                 .cases;
             let id = account_id(Holder::Operator, id);
-            let account = backend.blocking_read(|| backend.query.snapshot()?.entity::<Account>(&id))?;
+            let account = call.blocking_read(|| call.query.snapshot()?.entity::<Account>(&id))?;
             if !cases.is_empty() || account.is_some_and(|read| read.value.head().record.is_some()) {
                 return Err(in_use());
             }
         }
         _ => {}
     }
-    preview::<Directory>(backend, context, (&directory_ref(), &backend.query.world().directory), &command)?;
+    preview::<Directory>(call, (&directory_ref(), &call.query.world().directory), &command)?;
     Ok(Some((directory_ref(), AnyCommand::Directory(command), String::new())))
 }
 
@@ -164,14 +156,9 @@ fn are_alike(one: &v1::CaseRow, other: &v1::CaseRow) -> bool {
     agreed.into_iter().filter(|agrees| *agrees).count() >= 2
 }
 
-fn of_case(
-    backend: &Backend,
-    context: &CallContext,
-    row: v1::CaseRow,
-    replace: bool,
-) -> Result<Planned, Failure> {
-    let (world, snapshot) = (backend.query.world(), backend.blocking_read(|| backend.query.snapshot())?);
-    let mut found = backend.blocking_read(|| snapshot.cases_by_old_number(&row.old_number))?;
+fn of_case(call: &Call, row: v1::CaseRow, replace: bool) -> Result<Planned> {
+    let (world, snapshot) = (call.query.world(), call.blocking_read(|| call.query.snapshot())?);
+    let mut found = call.blocking_read(|| snapshot.cases_by_old_number(&row.old_number))?;
     let words = number_words(&row.old_number);
     found.retain(|case| {
         case.head().office == row.office && number_words(case.old_number()) == words && !case.is_annulled()
@@ -188,7 +175,7 @@ fn of_case(
     if replace {
         let old = convert::old_case_from(row)?;
         if let Some(ImportTarget::Twin(twin)) =
-            backend.blocking_read(|| snapshot.import_target(&world.directory, &old))?
+            call.blocking_read(|| snapshot.import_target(&world.directory, &old))?
         {
             found = Some(*twin).filter(|twin| twin.imported().is_some());
         }
@@ -198,17 +185,16 @@ fn of_case(
         // A day that the row leaves out depends on when it is imported.
         let stated = |case: &Case| {
             let mut row = exported(case);
-            row.decide_by.retain(|_| old.decide_by.is_some() && backend.platform.level() >= level::LEDGERS);
+            row.decide_by.retain(|_| old.decide_by.is_some() && call.platform.level() >= level::LEDGERS);
             if old.since.is_none() {
                 row.state_since.clear();
                 row.until.retain(|_| old.until.is_some());
             }
             row
         };
-        let decision =
-            preview(backend, context, (&this, &new), &case::Command::Import(Box::new(old.clone())))?;
+        let decision = preview(call, (&this, &new), &case::Command::Import(Box::new(old.clone())))?;
         let meta = EventMeta {
-            time_ms: backend.wall_ms(),
+            time_ms: call.wall_ms(),
             origin: Origin {
                 principal: okno_domain::entity::Principal { kind: "admin".to_owned(), id: String::new() },
                 workstation: String::new(),
@@ -219,12 +205,12 @@ fn of_case(
             return Ok(None);
         }
         // The case must stay if its replacement would be refused.
-        expect_no_request_about(backend, &old)?;
+        expect_no_request_about(call, &old)?;
     }
     let Some(case) = found else { return Ok(None) };
     let this = EntityRef { kind: Kind::Case, id: case.id().to_owned() };
     // A correction or an assignment shows only in the history.
-    let history = backend.blocking_read(|| snapshot.history(&this, 0, HISTORY_MAX))?;
+    let history = call.blocking_read(|| snapshot.history(&this, 0, HISTORY_MAX))?;
     let is_work = |event: &AnyEvent| !matches!(event, AnyEvent::Case(case::Event::NumberGiven { .. }));
     if history
         .iter()
@@ -233,24 +219,23 @@ fn of_case(
     {
         return Err(in_use());
     }
-    expect_no_request(backend, |named| named.id() == case.id())?;
+    expect_no_request(call, |named| named.id() == case.id())?;
     let data = okno_runtime::personal::Personal {
         snapshot: &snapshot,
         world: &world,
-        level: backend.platform.level(),
+        level: call.platform.level(),
         in_time: &|| true,
     };
-    if backend.blocking_read(|| data.complaints_about(&case))?.is_none_or(|found| !found.is_empty()) {
+    if call.blocking_read(|| data.complaints_about(&case))?.is_none_or(|found| !found.is_empty()) {
         return Err(in_use());
     }
-    let command =
-        case::Command::Erase(Order::take_back(region_day(&world.directory, backend.wall_ms())).into());
-    preview(backend, context, (&this, &case), &command)?;
+    let command = case::Command::Erase(Order::take_back(region_day(&world.directory, call.wall_ms())).into());
+    preview(call, (&this, &case), &command)?;
     Ok(Some((this, AnyCommand::Case(command), number(&case))))
 }
 
 /// Refuses a row while an open request names an imported case with its number or its applicant's name.
-pub(super) fn expect_no_request_about(backend: &Backend, old: &case::import::OldCase) -> Result<(), Failure> {
+pub(super) fn expect_no_request_about(backend: &Backend, old: &case::import::OldCase) -> Result<()> {
     expect_no_request(backend, |named| {
         let is_same_row = named.head().office == old.office
             && number_words(named.old_number()) == number_words(&old.old_number);
@@ -260,7 +245,7 @@ pub(super) fn expect_no_request_about(backend: &Backend, old: &case::import::Old
 
 /// Refuses while a person's open request names a case for which `concerns` holds. A new import gets another id, which the request
 /// would not reach.
-fn expect_no_request(backend: &Backend, concerns: impl Fn(&Case) -> bool) -> Result<(), Failure> {
+fn expect_no_request(backend: &Backend, concerns: impl Fn(&Case) -> bool) -> Result<()> {
     let found = backend.blocking_read(|| {
         let (snapshot, mut after) = (backend.query.snapshot()?, None);
         loop {
@@ -291,17 +276,12 @@ fn expect_no_request(backend: &Backend, concerns: impl Fn(&Case) -> bool) -> Res
     }))
 }
 
-async fn of_booking(
-    backend: &Backend,
-    context: &CallContext,
-    row: &v1::BookingRow,
-    replace: bool,
-) -> Result<Planned, Failure> {
+async fn of_booking(call: &Call, row: &v1::BookingRow, replace: bool) -> Result<Planned> {
     let (old, this) =
         (convert::old_booking_from(row)?, EntityRef { kind: Kind::Queue, id: row.office.clone() });
-    let offset = backend.query.world().directory.office(&row.office).map_or(0, |one| one.utc_offset_minutes);
+    let offset = call.query.world().directory.office(&row.office).map_or(0, |one| one.utc_offset_minutes);
     let name = BookingRef { day: local_date(old.slot_ms, offset), code: old.code.clone() };
-    let Some(read) = backend.queue_of(context, &row.office, Subset::Bookings(Some(name.day))).await? else {
+    let Some(read) = call.queue_of(&row.office, Subset::Bookings(Some(name.day))).await? else {
         return Ok(None);
     };
     let is_same = |one: &queue::Booking| {
@@ -334,13 +314,12 @@ async fn of_booking(
     };
     if replace {
         preview(
-            backend,
-            context,
+            call,
             (&this, &Queue::empty(&row.office)),
             &queue::Command::ImportBooking(Box::new(old.clone())),
         )?;
     }
     let command = queue::Command::TakeBackBooking(found.booking.clone());
-    preview(backend, context, (&this, &read.value), &command)?;
+    preview(call, (&this, &read.value), &command)?;
     Ok(Some((this, AnyCommand::Queue(command), found.booking.code.clone())))
 }

@@ -4,11 +4,10 @@ pub(crate) mod convert;
 
 use self::convert::SentText;
 use crate::{
-    backend::{Backend, WriteRequest, unexpected_reply},
-    failure::Failure,
+    backend::{Backend, unexpected_reply},
+    call::{NodeWrite, ReadCall, WriteCall},
+    failure::{Failure, Result},
     lookup::case_ref,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     rpc::Routes,
 };
 use okno_domain::{
@@ -29,14 +28,14 @@ const ADDRESS_BYTES_MAX: usize = 1_024;
 
 impl Backend {
     /// Returns the subject and text of a sent notice, as the connector reported them.
-    fn sent_text(&self, notice: &Notice) -> Result<SentText, Failure> {
+    fn sent_text(&self, notice: &Notice) -> Result<SentText> {
         let sent = notice.fate == NoticeStatus::Sent || notice.report == DeliveryReport::Undelivered;
         let answer = notice.answer.as_ref().filter(|_| sent && !notice.forgotten);
         let bytes = answer.map(|body| self.body_bytes(body)).transpose()?.flatten();
         Ok(bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default())
     }
 
-    fn missing_channels(&self, rules: &Rules) -> Result<Vec<String>, Failure> {
+    fn missing_channels(&self, rules: &Rules) -> Result<Vec<String>> {
         let mut missing = Vec::new();
         for code in rules.routes.values().map(|route| &route.channel).collect::<BTreeSet<_>>() {
             if self.channel_head(code)?.is_none() {
@@ -54,11 +53,9 @@ pub fn routes(routes: &mut Routes) {
 }
 
 async fn choose_notices(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: WriteCall,
     message: v1::ChooseNoticesRequest,
-) -> Result<v1::ChooseNoticesResponse, Failure> {
+) -> Result<v1::ChooseNoticesResponse> {
     let target = case_ref(&message.case_id)?;
     for (field, text) in [("email", &message.email), ("phone", &message.phone), ("call", &message.call)] {
         if text.len() > ADDRESS_BYTES_MAX {
@@ -72,50 +69,47 @@ async fn choose_notices(
         party: message.party_id,
     };
     let command = case::Command::ChooseNotices(Box::new(to));
-    let (_, meta) = backend.command_to::<Case>(&context, request, target, command).await?;
+    let (_, meta) = call.command_to::<Case>(target, command).await?;
     Ok(v1::ChooseNoticesResponse { meta })
 }
 
 async fn list_case_notices(
-    backend: Arc<Backend>,
-    context: CallContext,
+    call: ReadCall,
     message: v1::ListCaseNoticesRequest,
-) -> Result<v1::ListCaseNoticesResponse, Failure> {
+) -> Result<v1::ListCaseNoticesResponse> {
     let id = case_ref(&message.case_id)?.id;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let read = backend.readable_case(&context, &id)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let read = call.readable_case(&id)?;
     let case = &read.value;
-    let notices = case.notices().map(|notice| Ok(convert::notice(&id, notice, backend.sent_text(notice)?)));
+    let notices = case.notices().map(|notice| Ok(convert::notice(&id, notice, call.sent_text(notice)?)));
     Ok(v1::ListCaseNoticesResponse {
-        meta: backend.read_meta_at(read.applied_index),
+        meta: call.read_meta_at(read.applied_index),
         choice: case.choice().map(|choice| convert::choice(case, choice)),
         choices: case.choices().into_iter().map(|choice| convert::choice(case, choice)).collect(),
-        notices: notices.collect::<Result<_, Failure>>()?,
-        ways: convert::contact_methods(backend.query.world().catalogue.notice_rules()),
+        notices: notices.collect::<Result<_>>()?,
+        ways: convert::contact_methods(call.query.world().catalogue.notice_rules()),
         full: case.notices().any(|notice| notice.number >= NOTICES_MAX),
     })
 }
 
 async fn load_notice_rules(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::LoadNoticeRulesRequest,
-) -> Result<v1::LoadNoticeRulesResponse, Failure> {
-    backend.read_barrier(&context, None).await?;
-    backend.expect_administrator(&context)?;
+) -> Result<v1::LoadNoticeRulesResponse> {
+    call.read_barrier(None).await?;
+    call.expect_administrator()?;
     let rules = Arc::new(Rules::read(&message.text).map_err(Failure::Refused)?);
     // The leader may run the previous release, which does not support notices by telephone.
-    backend.require_level(&context, rules.level()).await?;
+    call.require_level(rules.level()).await?;
     let to_check = Arc::clone(&rules);
-    let examples = backend.form_renderer.run(move || convert::examples(&to_check)).await??;
-    let missing_channels = backend.missing_channels(&rules)?;
+    let examples = call.form_renderer.run(move || convert::examples(&to_check)).await??;
+    let missing_channels = call.missing_channels(&rules)?;
     if message.dry_run {
         return Ok(v1::LoadNoticeRulesResponse { meta: None, changed: false, examples, missing_channels });
     }
     let target = EntityRef { kind: Kind::Catalogue, id: catalogue::ENTITY_ID.to_owned() };
     let command = catalogue::Command::LoadNotices(rules);
-    match backend.command_to::<Catalogue>(&context, request, target, command).await? {
+    match call.command_to::<Catalogue>(target, command).await? {
         (catalogue::Reply::Loaded { changed, .. }, meta) => {
             Ok(v1::LoadNoticeRulesResponse { meta, changed: changed > 0, examples, missing_channels })
         }
@@ -124,12 +118,11 @@ async fn load_notice_rules(
 }
 
 async fn get_notice_rules(
-    backend: Arc<Backend>,
-    context: CallContext,
+    call: ReadCall,
     message: v1::GetNoticeRulesRequest,
-) -> Result<v1::GetNoticeRulesResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let (meta, world) = (backend.read_meta(), backend.query.world());
+) -> Result<v1::GetNoticeRulesResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, world) = (call.read_meta(), call.query.world());
     let rules = world.catalogue.notice_rules();
     let text = rules.filter(|_| message.with_text).map(|rules| rules.source.clone());
     Ok(v1::GetNoticeRulesResponse {

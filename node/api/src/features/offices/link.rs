@@ -4,7 +4,11 @@
 
 use super::servers::OfficeServers;
 use crate::{
-    backend::WriteRequest, failure::Failure, middleware::CallContext, node_backend::NodeBackend, rpc::Routes,
+    backend::WriteRequest,
+    call::NodeCall,
+    failure::{Failure, Result},
+    middleware::CallContext,
+    rpc::Routes,
     sessions::now_ms,
 };
 use bytes::Bytes;
@@ -45,16 +49,15 @@ const EVENT_PAUSE: Duration = Duration::from_micros(200);
 const TEXT_MAX: usize = 256;
 
 struct Exchange<'a> {
-    backend: &'a NodeBackend,
+    call: &'a NodeCall,
     servers: &'a OfficeServers,
-    context: &'a CallContext,
     office: &'a str,
 }
 
 impl Exchange<'_> {
     /// Returns the encoded response to an encoded request, and records the outcome for the alarm about
     /// exchanges that keep failing.
-    async fn answer(&self, request: &[u8]) -> Result<Bytes, Failure> {
+    async fn answer(&self, request: &[u8]) -> Result<Bytes> {
         let decoded = tokio::task::block_in_place(|| Asked::decode(request)).map_err(|error| {
             self.note(None, Err(format!("its request cannot be read: {error}")));
             let english = format!("expected an ask of okno-office that this node knows: {error}");
@@ -84,21 +87,20 @@ impl Exchange<'_> {
         self.servers.repeats.lock().record(self.office, request, outcome, self.servers.now_ms());
     }
 
-    async fn run(&self, decoded: &Asked) -> Result<SyncResponse, Failure> {
+    async fn run(&self, decoded: &Asked) -> Result<SyncResponse> {
         self.servers.confirmed().await?;
-        self.backend.require_level(self.context, level::OFFICES).await?;
+        self.call.require_level(level::OFFICES).await?;
         if let Some(command) = decoded.command() {
             self.send_command(command).await?;
         }
         if let SyncRequest::Pull { place: Some(place), .. } = &decoded.ask
-            && (place.origin, place.index)
-                > (self.servers.cluster().origin().0, self.backend.query.applied().0)
+            && (place.origin, place.index) > (self.servers.cluster().origin().0, self.call.query.applied().0)
         {
             // Another node has sent the office a later position than this node has applied, so catch up.
             self.servers.confirm().await?;
         }
         // Subscribe before the first read, so that no commit is missed.
-        let slices = self.backend.query.subscribe();
+        let slices = self.call.query.subscribe();
         let mut response = self.read(&decoded.ask).await?;
         if response.standing.verdict == PassStatus::InCharge && decoded.ask.renews_lease() {
             self.servers.renew_lease(self.office, decoded.ask.pass());
@@ -111,12 +113,11 @@ impl Exchange<'_> {
     }
 
     /// Sends a command to the office's sync state. Returns once this node has applied the result.
-    async fn send_command(&self, command: Command) -> Result<(), Failure> {
-        let (claims, request_id) =
-            (matches!(command, Command::Claim { .. }), self.backend.query.request_id());
+    async fn send_command(&self, command: Command) -> Result<()> {
+        let (claims, request_id) = (matches!(command, Command::Claim { .. }), self.call.query.request_id());
         let request = WriteRequest {
             principal: Principal {
-                kind: self.context.caller().kind.name().to_owned(),
+                kind: self.call.context.caller().kind.name().to_owned(),
                 id: self.office.to_owned(),
             },
             request_id,
@@ -126,12 +127,10 @@ impl Exchange<'_> {
             hash: sha256(request_id.as_bytes()),
         };
         let target = EntityRef { kind: Kind::Outpost, id: self.office.to_owned() };
-        match self.backend.command(self.context, request, target, AnyCommand::Outpost(command)).await {
-            Ok((_, meta)) => {
-                self.backend.wait_applied(self.context, meta.map_or(0, |meta| meta.applied_index)).await
-            }
+        match self.call.with_request(request).command(target, AnyCommand::Outpost(command)).await {
+            Ok((_, meta)) => self.call.wait_applied(meta.map_or(0, |meta| meta.applied_index)).await,
             Err(Failure::Refused(refusal)) if claims => {
-                self.backend.record_denial(self.context, &refusal.reason);
+                self.call.record_denial(&refusal.reason);
                 Err(Failure::Refused(refusal))
             }
             // Do not fail the call: the sync status in the response already tells the office server how to
@@ -152,11 +151,11 @@ impl Exchange<'_> {
 
     /// Builds the response from the current state. If the caller does not appear to be the office's current
     /// server, reads again after a ReadIndex before rejecting it.
-    async fn read(&self, request: &SyncRequest) -> Result<SyncResponse, Failure> {
+    async fn read(&self, request: &SyncRequest) -> Result<SyncResponse> {
         let read = || {
-            self.backend.blocking_read(|| {
-                let snapshot = self.backend.query.snapshot()?;
-                let world = self.backend.query.world_of(&snapshot)?;
+            self.call.blocking_read(|| {
+                let snapshot = self.call.query.snapshot()?;
+                let world = self.call.query.world_of(&snapshot)?;
                 let source = Source {
                     snapshot: &snapshot,
                     directory: &world.directory,
@@ -182,8 +181,9 @@ impl Exchange<'_> {
         request: &SyncRequest,
         mut response: SyncResponse,
         mut slices: Receiver<Arc<AppliedSlice>>,
-    ) -> Result<SyncResponse, Failure> {
-        let until = (Instant::now() + Duration::from_millis(PULL_WAIT_MS)).min(self.context.deadline.into());
+    ) -> Result<SyncResponse> {
+        let until =
+            (Instant::now() + Duration::from_millis(PULL_WAIT_MS)).min(self.call.context.deadline.into());
         let first = response.standing.clone();
         let mut over = false;
         loop {
@@ -197,7 +197,7 @@ impl Exchange<'_> {
             over = tokio::select! {
                 open = self.wait_for_change(&mut slices) => !open,
                 () = tokio::time::sleep_until(until) => true,
-                () = self.backend.stop.cancelled() => true,
+                () = self.call.stop.cancelled() => true,
             };
             // Continue from `place`, up to which nothing has changed. Read even when the wait is over, so
             // that the response advances the replica's index.
@@ -244,16 +244,16 @@ impl Exchange<'_> {
 
     /// Writes to the security log before sensitive data leaves the data centre, and when a fenced server
     /// calls.
-    fn record(&self, response: &SyncResponse) -> Result<(), Failure> {
+    fn record(&self, response: &SyncResponse) -> Result<()> {
         let generation = response.standing.generation;
         if response.secret.is_some() {
-            self.backend.record_operated(self.context, &format!("disk secret of generation {generation}"))?;
+            self.call.record_operated(&format!("disk secret of generation {generation}"))?;
         }
         if response.frame.as_ref().is_some_and(Frame::is_fresh) {
-            self.backend.record_operated(self.context, &format!("first fetch by generation {generation}"))?;
+            self.call.record_operated(&format!("first fetch by generation {generation}"))?;
         }
         if response.standing.verdict == PassStatus::Fenced && self.servers.should_log_fenced(self.office) {
-            self.backend.record_denial(self.context, OFFICE_MACHINE_FENCED.code);
+            self.call.record_denial(OFFICE_MACHINE_FENCED.code);
         }
         Ok(())
     }
@@ -266,7 +266,7 @@ fn same_status(now: &SyncStatus, before: &SyncStatus) -> bool {
 
 /// Converts an event from an office's security log for the node's log. The node cannot verify the event, so
 /// its subject names the office server that reported it.
-fn security_event(context: &CallContext, event: &v1::OfficeEvent) -> Result<Event, Failure> {
+fn security_event(context: &CallContext, event: &v1::OfficeEvent) -> Result<Event> {
     let kind = match event.kind.as_str() {
         "denied" => EventKind::Denied,
         "personal_read" => EventKind::PersonalRead,
@@ -306,34 +306,33 @@ pub fn routes(routes: &mut Routes, servers: Arc<OfficeServers>) {
 }
 
 async fn exchange_with_office(
-    (backend, servers): (Arc<NodeBackend>, Arc<OfficeServers>),
-    context: CallContext,
+    call: NodeCall,
+    servers: Arc<OfficeServers>,
     message: v1::ExchangeWithOfficeRequest,
-) -> Result<v1::ExchangeWithOfficeResponse, Failure> {
-    let office = &*context.caller().id;
+) -> Result<v1::ExchangeWithOfficeResponse> {
+    let office = &*call.caller().id;
     let _place = servers.exchange(office)?;
-    let exchange = Exchange { backend: &backend, servers: &servers, context: &context, office };
+    let exchange = Exchange { call: &call, servers: &servers, office };
     Ok(v1::ExchangeWithOfficeResponse { said: exchange.answer(&message.ask).await? })
 }
 
 async fn record_office_events(
-    (backend, servers): (Arc<NodeBackend>, Arc<OfficeServers>),
-    context: CallContext,
+    call: NodeCall,
+    servers: Arc<OfficeServers>,
     message: v1::RecordOfficeEventsRequest,
-) -> Result<tonic::Response<v1::RecordOfficeEventsResponse>, Failure> {
+) -> Result<tonic::Response<v1::RecordOfficeEventsResponse>> {
     if message.events.len() > EVENTS_MAX {
         return Err(Failure::field("events", "не больше 256", "expected at most 256"));
     }
-    let _place = servers.exchange(&context.caller().id)?;
+    let _place = servers.exchange(&call.caller().id)?;
     tokio::time::sleep(EVENT_PAUSE * u32::try_from(message.events.len()).unwrap_or(0)).await;
     let lines: Result<Vec<_>, _> =
-        message.events.iter().map(|event| security_event(&context, event)).collect();
-    lines?.into_iter().try_for_each(|line| backend.security.record(line)).map_err(|error| {
+        message.events.iter().map(|event| security_event(&call.context, event)).collect();
+    lines?.into_iter().try_for_each(|line| call.security.record(line)).map_err(|error| {
         Failure::not_applied("SECURITY_LOG_UNAVAILABLE", Duration::from_secs(1), error.to_string())
     })?;
     let mut response = tonic::Response::new(v1::RecordOfficeEventsResponse {});
-    let address =
-        tonic::metadata::MetadataValue::from_bytes(backend.form_renderer.status_address().as_bytes());
+    let address = tonic::metadata::MetadataValue::from_bytes(call.form_renderer.status_address().as_bytes());
     response.metadata_mut().insert_bin(crate::offline::STATUS_HEADER, address);
     Ok(response)
 }

@@ -2,8 +2,12 @@
 
 use super::{Also, records::record_proto};
 use crate::{
-    backend::Backend, failure::Failure, features::forms::sheets::operator, middleware::CallContext,
-    node_backend::NodeBackend, wire::date_opt, written,
+    backend::Backend,
+    call::NodeRead,
+    failure::{Failure, Result},
+    features::forms::sheets::operator,
+    wire::date_opt,
+    written,
 };
 use okno_domain::{
     directory::Directory,
@@ -20,7 +24,7 @@ use okno_runtime::{
 };
 use okno_storage::error::StorageError;
 use okno_templates::privacy::{Destroyed, Destruction};
-use std::{collections::BTreeSet, ops::Range, sync::Arc};
+use std::{collections::BTreeSet, ops::Range};
 
 const PAGE: (u32, u32) = (100, 1_000);
 /// The size of the reasons at which a page ends early, so that its sheets stay within their limit.
@@ -140,12 +144,12 @@ impl Backend {
 }
 
 pub(super) async fn list(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::ListErasuresRequest,
-) -> Result<v1::ListErasuresResponse, Failure> {
-    backend.enter_privacy(&context, message.read.as_ref(), Also::Auditors).await?;
-    let (meta, world) = (backend.read_meta(), backend.query.world());
+) -> Result<v1::ListErasuresResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    call.enter_privacy(Also::Auditors).await?;
+    let (meta, world) = (call.read_meta(), call.query.world());
     let (from, to) = (date_opt("from", &message.from)?, date_opt("to", &message.to)?);
     if from.zip(to).is_some_and(|(from, to)| to < from) {
         return Err(Failure::field("to", "конец периода раньше начала", "the period ends before it begins"));
@@ -153,26 +157,20 @@ pub(super) async fn list(
     let midnight = |day| local_hour_ms(day, 0, privacy::utc_offset(&world.directory));
     let period = from.map_or(i64::MIN, midnight)..to.map_or(i64::MAX, |to| midnight(plus_days(to, 1)));
     let filter = format!("{period:?}");
-    let page = backend.page(&context, message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
+    let page = call.page(message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
     let after = page.after.map(|bytes| bytes.try_into().map(u64::from_be_bytes)).transpose();
     let after = after.map_err(|_| Failure::page_token_stale())?;
     let named = if !message.record.trim().is_empty() {
-        Some(vec![backend.record_named(&message.record)?.entity])
+        Some(vec![call.record_named(&message.record)?.entity])
     } else if !message.request.trim().is_empty() {
         Some(
-            backend
-                .request_named(&message.request)?
-                .1
-                .subjects()
-                .iter()
-                .map(|one| one.record.clone())
-                .collect(),
+            call.request_named(&message.request)?.1.subjects().iter().map(|one| one.record.clone()).collect(),
         )
     } else {
         None
     };
-    let (records, next) = backend.blocking_read(|| {
-        let snapshot = backend.query.snapshot()?;
+    let (records, next) = call.blocking_read(|| {
+        let snapshot = call.query.snapshot()?;
         match named {
             Some(named) => Ok((with_related(&snapshot, Record::load_all(&snapshot, named)?)?, None)),
             None => of_period(&snapshot, &period, after, page.size),
@@ -182,12 +180,12 @@ pub(super) async fn list(
         meta,
         records: records.iter().map(|record| record_proto(record, &world.catalogue)).collect(),
         next_page_token: next
-            .map(|next| backend.next_page(&context, filter.as_bytes(), &next.to_be_bytes()))
+            .map(|next| call.next_page(filter.as_bytes(), &next.to_be_bytes()))
             .unwrap_or_default(),
         ..Default::default()
     };
     if message.sheets && !records.is_empty() {
-        let destruction = backend.destruction(&records);
+        let destruction = call.destruction(&records);
         let sheets = tokio::task::block_in_place(|| Ok((destruction.act()?, destruction.log_extract()?)));
         (response.act, response.log_extract) =
             sheets.map_err(|error: okno_templates::Error| Failure::Internal { detail: error.en })?;

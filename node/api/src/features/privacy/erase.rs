@@ -8,10 +8,9 @@ use super::{
     records::{copies_proto, record_proto},
 };
 use crate::{
-    backend::{Backend, WriteRequest, unexpected_reply},
-    failure::Failure,
-    middleware::CallContext,
-    node_backend::NodeBackend,
+    backend::{WriteRequest, unexpected_reply},
+    call::{Call, NodeRead, NodeWrite},
+    failure::{Failure, Result},
 };
 use okno_domain::{
     entity::EntityRef,
@@ -22,24 +21,23 @@ use okno_domain::{
 };
 use okno_proto::v1;
 use okno_runtime::personal::{Reach, Record};
-use std::sync::Arc;
 
-impl Backend {
-    fn erasure_of(&self, context: &CallContext, name: &str) -> Result<Reach, Failure> {
+impl Call {
+    fn erasure_of(&self, name: &str) -> Result<Reach> {
         let record = self.record_named(name)?;
-        self.personal(context, |data| data.erasure_of(record))?
+        self.personal(|data| data.erasure_of(record))?
             .ok_or_else(|| Failure::exhausted("OVERLOADED", "the case's complaints were not found in time"))
     }
 }
 
 pub(super) async fn preview(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::PreviewErasureRequest,
-) -> Result<v1::PreviewErasureResponse, Failure> {
-    backend.enter_privacy(&context, message.read.as_ref(), Also::Nobody).await?;
-    let (meta, world) = (backend.read_meta(), backend.query.world());
-    let Reach { records, shared, kept, copies, .. } = backend.erasure_of(&context, &message.record)?;
+) -> Result<v1::PreviewErasureResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    call.enter_privacy(Also::Nobody).await?;
+    let (meta, world) = (call.read_meta(), call.query.world());
+    let Reach { records, shared, kept, copies, .. } = call.erasure_of(&message.record)?;
     let convert =
         |all: &[Record]| -> Vec<_> { all.iter().map(|one| record_proto(one, &world.catalogue)).collect() };
     Ok(v1::PreviewErasureResponse {
@@ -47,20 +45,19 @@ pub(super) async fn preview(
         records: convert(&records),
         shared,
         kept: convert(&kept),
-        copies: copies_proto(&copies, context.language),
+        copies: copies_proto(&copies, call.context.language),
     })
 }
 
 pub(super) async fn erase(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::EraseRecordRequest,
-) -> Result<v1::EraseRecordResponse, Failure> {
-    backend.enter_privacy(&context, None, Also::Nobody).await?;
+) -> Result<v1::EraseRecordResponse> {
+    call.read_barrier(None).await?;
+    call.enter_privacy(Also::Nobody).await?;
     let reason = typed::line(&message.reason);
     privacy::expect_line("reason", "Основание", &reason).map_err(Failure::Refused)?;
-    let Reach { records, kept, copies, held, .. } = backend.erasure_of(&context, &message.record)?;
+    let Reach { records, kept, copies, held, .. } = call.erasure_of(&message.record)?;
     let Some((first, others)) = records.split_first() else { return Err(unexpected_reply()) };
     if first.tombstone().is_some_and(|tombstone| is_take_back(&tombstone.act)) {
         return Err(Failure::field(
@@ -79,7 +76,7 @@ pub(super) async fn erase(
         }
     }
 
-    let reason = backend.lasting_line(&reason, records.iter().chain(&kept).map(|one| one.entity.clone()))?;
+    let reason = call.lasting_line(&reason, records.iter().chain(&kept).map(|one| one.entity.clone()))?;
     // The records of one call share an act. The end of an entry's id is as unique as a UUID.
     let act = first.entity.id.rsplit(':').next().unwrap_or_default();
     let order = Order {
@@ -94,25 +91,25 @@ pub(super) async fn erase(
     {
         // Erasing twice is harmless, so these commands need no deduplication.
         let own = WriteRequest {
-            principal: request.principal.clone(),
-            request_id: backend.query.request_id(),
+            principal: call.request.principal.clone(),
+            request_id: call.query.request_id(),
             attempt: 1,
-            workstation: request.workstation.clone(),
-            ..request
+            workstation: call.request.workstation.clone(),
+            ..call.request.clone()
         };
 
-        backend.command(&context, own, target, command).await?;
+        call.with_request(own).command(target, command).await?;
     }
     let command = command(&first.entity)?;
-    let (_, meta) = backend.command(&context, request, first.entity.clone(), command).await?;
+    let (_, meta) = call.command(first.entity.clone(), command).await?;
     // The erasure has taken effect, so a node that lags answers with what it has.
-    let _ = backend.wait_applied(&context, meta.as_ref().map_or(0, |meta| meta.applied_index)).await;
+    let _ = call.wait_applied(meta.as_ref().map_or(0, |meta| meta.applied_index)).await;
     let entities = records.iter().map(|record| record.entity.clone());
-    let erased = backend.blocking_read(|| Record::load_all(&backend.query.snapshot()?, entities))?;
-    let world = backend.query.world();
+    let erased = call.blocking_read(|| Record::load_all(&call.query.snapshot()?, entities))?;
+    let world = call.query.world();
     Ok(v1::EraseRecordResponse {
         meta,
-        copies: copies_proto(&copies, context.language),
+        copies: copies_proto(&copies, call.context.language),
         records: erased.iter().map(|one| record_proto(one, &world.catalogue)).collect(),
     })
 }

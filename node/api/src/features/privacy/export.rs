@@ -2,38 +2,39 @@
 
 use super::Also;
 use crate::{
-    failure::Failure, features::forms::sheets::operator, middleware::CallContext, node_backend::NodeBackend,
+    call::NodeRead,
+    failure::{Failure, Result},
+    features::forms::sheets::operator,
     written,
 };
 use okno_domain::privacy;
 use okno_proto::v1;
 use okno_runtime::personal::{self, Content, matches_of};
 use okno_templates::privacy::{Export, ExportedRecord, Fact, Section};
-use std::sync::Arc;
 
 /// The maximum size of both forms of an export together, which a stock gRPC client can still receive.
 const BYTES_MAX: usize = 3 * 1024 * 1024;
 
 pub(super) async fn get(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::GetPersonExportRequest,
-) -> Result<v1::GetPersonExportResponse, Failure> {
-    backend.enter_privacy(&context, message.read.as_ref(), Also::Nobody).await?;
-    let (meta, world) = (backend.read_meta(), backend.query.world());
-    let (id, request) = backend.request_named(&message.request)?;
+) -> Result<v1::GetPersonExportResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    call.enter_privacy(Also::Nobody).await?;
+    let (meta, world) = (call.read_meta(), call.query.world());
+    let (id, request) = call.request_named(&message.request)?;
     request.expect_open().map_err(Failure::Refused)?;
-    backend.record_read(&context, &format!("privacyrequest/{id}"))?;
-    let records = backend.personal(&context, |data| {
+    call.record_read(&format!("privacyrequest/{id}"))?;
+    let records = call.personal(|data| {
         let found = matches_of(data.snapshot, &request)?;
         let cases = found.iter().filter(|one| matches!(one.record.content, Content::Case(_)));
-        cases.for_each(|one| context.audit.note_cases(&one.record.entity.id));
+        cases.for_each(|one| call.context.audit.note_cases(&one.record.entity.id));
         data.export(&found)
     })?;
     let export = Export {
         operator: operator(world.directory.privacy()),
         request: request.number(),
-        date: written::day(Some(privacy::day_of(backend.wall_ms(), &world.directory))),
+        date: written::day(Some(privacy::day_of(call.wall_ms(), &world.directory))),
         records: records.into_iter().map(printable).collect(),
     };
     let json = format!("{:#}\n", serde_json::json!(export));

@@ -1,7 +1,10 @@
 //! The search for the records of one person.
 
 use super::{Also, records::record_proto};
-use crate::{failure::Failure, middleware::CallContext, node_backend::NodeBackend};
+use crate::{
+    call::NodeRead,
+    failure::{Failure, Result},
+};
 use okno_domain::{
     catalogue::Catalogue,
     privacy::LINE_MAX,
@@ -10,29 +13,28 @@ use okno_domain::{
 };
 use okno_proto::v1;
 use okno_runtime::personal::{Content, Match};
-use std::sync::Arc;
 
 pub(super) async fn find(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::FindPersonRecordsRequest,
-) -> Result<v1::FindPersonRecordsResponse, Failure> {
-    backend.enter_privacy(&context, message.read.as_ref(), Also::Nobody).await?;
+) -> Result<v1::FindPersonRecordsResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    call.enter_privacy(Also::Nobody).await?;
     expect_len("person", &message.person, LINE_MAX).map_err(Failure::Refused)?;
     let text = typed::line(&message.person);
     if name_key(&text).is_empty() {
         let english = "expected СНИЛС, ИНН, a document's number or a name";
         return Err(Failure::field("person", "ожидается СНИЛС, ИНН, номер документа или фамилия", english));
     }
-    context.audit.note_search(backend.search_hashes(&text));
-    backend.record_read(&context, "find person=*")?;
-    let (meta, world) = (backend.read_meta(), backend.query.world());
-    let found = backend.personal(&context, |data| data.find(&text))?;
+    call.context.audit.note_search(call.search_hashes(&text));
+    call.record_read("find person=*")?;
+    let (meta, world) = (call.read_meta(), call.query.world());
+    let found = call.personal(|data| data.find(&text))?;
     let records = found.records.iter().map(|one| match_proto(one, &world.catalogue)).collect();
     Ok(v1::FindPersonRecordsResponse {
         meta,
         records,
-        copies: super::records::copies_proto(&found.copies, context.language),
+        copies: super::records::copies_proto(&found.copies, call.context.language),
         partial: found.partial,
     })
 }

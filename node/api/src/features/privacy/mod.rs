@@ -11,10 +11,15 @@ mod terms;
 
 pub(crate) use records::describe_restriction;
 
-use crate::{backend::Backend, failure::Failure, middleware::CallContext, rpc::Routes};
+use crate::{
+    call::Call,
+    failure::{Failure, Result},
+    middleware::CallContext,
+    rpc::Routes,
+};
 use okno_domain::{directory::Role, entity::RefusalClass, level, privacy, refusal::ACCESS_DENIED};
 use okno_infra::identity::Kind;
-use okno_proto::v1;
+
 use okno_runtime::personal::Personal;
 use okno_storage::error::StorageError;
 use std::time::Instant;
@@ -53,16 +58,10 @@ enum Also {
     Auditors,
 }
 
-impl Backend {
-    /// Waits until the store is fresh, and checks the caller's role and the feature level.
-    async fn enter_privacy(
-        &self,
-        context: &CallContext,
-        read: Option<&v1::ReadOptions>,
-        also: Also,
-    ) -> Result<(), Failure> {
-        self.read_barrier(context, read).await?;
-        let (caller, world) = (context.caller(), self.query.world());
+impl Call {
+    /// Checks the caller's role and the feature level.
+    async fn enter_privacy(&self, also: Also) -> Result<()> {
+        let (caller, world) = (self.caller(), self.query.world());
         let role =
             world.directory.person(&caller.id).filter(|_| caller.kind == Kind::Operator).map(|one| one.role);
         let audits = also == Also::Auditors && (caller.kind == Kind::Auditor || role == Some(Role::Auditor));
@@ -74,8 +73,8 @@ impl Backend {
                 "only security officers manage retention, erasure and people's requests",
             ));
         }
-        context.audit.access_granted();
-        self.require_level(context, level::LIFE_CYCLE).await
+        self.context.audit.access_granted();
+        self.require_level(level::LIFE_CYCLE).await
     }
 }
 
@@ -85,14 +84,10 @@ fn scan_deadline(context: &CallContext) -> Instant {
     now + context.deadline.saturating_duration_since(now) / 2
 }
 
-impl Backend {
+impl Call {
     /// Runs a query about personal data, whose scans end in time for the call's deadline.
-    fn personal<T>(
-        &self,
-        context: &CallContext,
-        query: impl FnOnce(Personal<'_>) -> Result<T, StorageError>,
-    ) -> Result<T, Failure> {
-        let until = scan_deadline(context);
+    fn personal<T>(&self, query: impl FnOnce(Personal<'_>) -> Result<T, StorageError>) -> Result<T> {
+        let until = scan_deadline(&self.context);
         self.blocking_read(|| {
             query(Personal {
                 snapshot: &self.query.snapshot()?,

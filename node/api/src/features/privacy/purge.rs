@@ -1,7 +1,12 @@
 //! Purges this node's disk and the bucket on request. A purge may take hours, so it runs apart from the calls that wait for it.
 
 use super::scan_deadline;
-use crate::{blobs::purge_bucket, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
+use crate::{
+    blobs::purge_bucket,
+    call::NodeCall,
+    failure::{Failure, Result},
+    node_backend::NodeBackend,
+};
 use okno_proto::v1;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::watch;
@@ -19,15 +24,15 @@ struct State {
 pub(super) struct Purges(watch::Sender<State>);
 
 pub(super) async fn purge_node(
-    (backend, Purges(state)): (Arc<NodeBackend>, Purges),
-    context: CallContext,
+    call: NodeCall,
+    Purges(state): Purges,
     message: v1::PurgeNodeRequest,
-) -> Result<v1::PurgeNodeResponse, Failure> {
+) -> Result<v1::PurgeNodeResponse> {
     // A purge that is already running may have begun before the caller's erasure. An unknown ticket is from before
     // a restart.
     let next = state.borrow().started + 1;
     let ticket = if (1..next).contains(&message.ticket) { message.ticket } else { next };
-    let (mut changes, until) = (state.subscribe(), scan_deadline(&context));
+    let (mut changes, until) = (state.subscribe(), scan_deadline(&call.context));
     loop {
         let starts = state.send_if_modified(|state| {
             let starts = state.started < ticket && state.started == state.finished;
@@ -35,7 +40,7 @@ pub(super) async fn purge_node(
             starts
         });
         if starts {
-            tokio::spawn(run(backend.clone(), state.clone()));
+            tokio::spawn(run(call.node.clone(), state.clone()));
         }
         let outcome = Some(changes.borrow_and_update())
             .filter(|now| now.finished >= ticket)
@@ -46,7 +51,7 @@ pub(super) async fn purge_node(
             None if tokio::time::timeout_at(until.into(), changes.changed()).await.is_ok() => continue,
             None => false,
         };
-        return Ok(v1::PurgeNodeResponse { node_id: backend.node_id, done, ticket });
+        return Ok(v1::PurgeNodeResponse { node_id: call.node_id, done, ticket });
     }
 }
 

@@ -2,12 +2,11 @@
 
 use super::{Also, PAGE};
 use crate::{
-    backend::{Backend, WriteRequest},
+    backend::Backend,
+    call::{Call, NodeRead, NodeWrite},
     event_text::{EventText, event_text},
-    failure::{Failure, Language},
+    failure::{Failure, Language, Result},
     lookup::{case_ref, case_unknown},
-    middleware::CallContext,
-    node_backend::NodeBackend,
     wire::{actor, required, timestamp},
 };
 use okno_domain::{
@@ -28,7 +27,6 @@ use okno_runtime::{
     CaseFilter,
     personal::{Content, PersonalCopy, Record, scope_name},
 };
-use std::sync::Arc;
 
 impl Backend {
     /// Returns a typed line without the people of `records`, because it outlasts their data.
@@ -36,7 +34,7 @@ impl Backend {
         &self,
         text: &str,
         records: impl IntoIterator<Item = EntityRef>,
-    ) -> Result<String, Failure> {
+    ) -> Result<String> {
         let people = self.blocking_read(|| {
             let (snapshot, mut people) = (self.query.snapshot()?, Vec::new());
             for record in Record::load_all(&snapshot, records)? {
@@ -49,7 +47,7 @@ impl Backend {
     }
 
     /// Loads the record that a person has typed or a response has named.
-    pub(super) fn record_named(&self, text: &str) -> Result<Record, Failure> {
+    pub(super) fn record_named(&self, text: &str) -> Result<Record> {
         let text = required("record", text)?.trim();
         let invalid = |russian, english| Failure::field("record", russian, english);
         let form = || {
@@ -112,10 +110,12 @@ impl Backend {
         let Some(entity) = found else { return Err(unknown) };
         self.blocking_read(|| Record::load(&snapshot, entity))?.ok_or(unknown)
     }
+}
 
+impl Call {
     /// Returns the tombstone of an erased case, if the caller could have read that case.
-    pub(crate) fn erased_case(&self, context: &CallContext, id: &str) -> Result<Option<Tombstone>, Failure> {
-        let (scope, case) = (self.scope(context)?, EntityRef { kind: Kind::Case, id: id.to_owned() });
+    pub(crate) fn erased_case(&self, id: &str) -> Result<Option<Tombstone>> {
+        let (scope, case) = (self.scope()?, EntityRef { kind: Kind::Case, id: id.to_owned() });
         let tombstone = self.query.snapshot().and_then(|snapshot| snapshot.tombstone(&case));
         Ok(tombstone
             .map_err(|error| self.storage_failure(error))?
@@ -123,8 +123,8 @@ impl Backend {
     }
 
     /// Returns the refusal for a case that the store lacks. It says if and when the case was erased.
-    pub(crate) fn missing_case(&self, context: &CallContext, id: &str) -> Failure {
-        let tombstone = match self.erased_case(context, id) {
+    pub(crate) fn missing_case(&self, id: &str) -> Failure {
+        let tombstone = match self.erased_case(id) {
             Ok(Some(tombstone)) => tombstone,
             Ok(None) => return case_unknown(),
             Err(failure) => return failure,
@@ -138,14 +138,10 @@ impl Backend {
     }
 }
 
-pub(super) async fn put_hold(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::PutHoldRequest,
-) -> Result<v1::PutHoldResponse, Failure> {
-    backend.enter_privacy(&context, None, Also::Nobody).await?;
-    let Record { entity, content } = backend.record_named(&message.record)?;
+pub(super) async fn put_hold(call: NodeWrite, message: v1::PutHoldRequest) -> Result<v1::PutHoldResponse> {
+    call.read_barrier(None).await?;
+    call.enter_privacy(Also::Nobody).await?;
+    let Record { entity, content } = call.record_named(&message.record)?;
     let change = HoldChange { reason: typed::line(&message.reason), release: message.release };
     let command = match content {
         Content::Case(_) => AnyCommand::Case(case::Command::Hold(change)),
@@ -153,22 +149,22 @@ pub(super) async fn put_hold(
         Content::Entry(_) => AnyCommand::Entry(entry::Command::Hold(change)),
         Content::Erased(_) => return Err(Failure::Refused(refuse(RECORD_ERASED))),
     };
-    let (_, meta) = backend.command(&context, request, entity, command).await?;
+    let (_, meta) = call.command(entity, command).await?;
     Ok(v1::PutHoldResponse { meta })
 }
 
 pub(super) async fn list_holds(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::ListHoldsRequest,
-) -> Result<v1::ListHoldsResponse, Failure> {
-    backend.enter_privacy(&context, message.read.as_ref(), Also::Auditors).await?;
-    let page = backend.page(&context, message.page_size, PAGE, &[], &message.page_token)?;
+) -> Result<v1::ListHoldsResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    call.enter_privacy(Also::Auditors).await?;
+    let page = call.page(message.page_size, PAGE, &[], &message.page_token)?;
     let after =
         page.after.as_deref().map(str::from_utf8).transpose().map_err(|_| Failure::page_token_stale())?;
-    let (meta, world) = (backend.read_meta(), backend.query.world());
-    let found = backend.blocking_read(|| {
-        let snapshot = backend.query.snapshot()?;
+    let (meta, world) = (call.read_meta(), call.query.world());
+    let found = call.blocking_read(|| {
+        let snapshot = call.query.snapshot()?;
         Record::load_all(&snapshot, snapshot.restricted_records(after, page.size + 1)?)
     })?;
     let last = found.get(page.size - 1).filter(|_| found.len() > page.size);
@@ -176,7 +172,7 @@ pub(super) async fn list_holds(
         meta,
         records: found.iter().take(page.size).map(|record| record_proto(record, &world.catalogue)).collect(),
         next_page_token: last
-            .map(|last| backend.next_page(&context, &[], last.entity.to_string().as_bytes()))
+            .map(|last| call.next_page(&[], last.entity.to_string().as_bytes()))
             .unwrap_or_default(),
     })
 }

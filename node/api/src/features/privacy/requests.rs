@@ -2,11 +2,10 @@
 
 use super::{Also, PAGE, find::match_proto, terms::request_kind};
 use crate::{
-    backend::{Backend, WriteRequest},
-    failure::Failure,
+    backend::Backend,
+    call::{Call, NodeRead, NodeWrite},
+    failure::{Failure, Result},
     lookup::case_ref,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     paging::{cursor_bytes, cursor_from},
     wire::{self, actor, date_opt, required},
 };
@@ -21,17 +20,14 @@ use okno_domain::{
 };
 use okno_proto::v1;
 use okno_runtime::personal::{Content, Record, matches_of};
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 /// How long, and how often, a call looks whether a request's messages have reached its records.
 const DELIVERY_WAIT: (Duration, Duration) = (Duration::from_secs(3), Duration::from_millis(20));
 
 impl Backend {
     /// Loads the request with a typed number or id, and returns it with its id.
-    pub(super) fn request_named(&self, text: &str) -> Result<(String, PrivacyRequest), Failure> {
+    pub(super) fn request_named(&self, text: &str) -> Result<(String, PrivacyRequest)> {
         let text = required("request", text)?.trim().trim_start_matches(['№', '#']);
         let number = text
             .split_once('/')
@@ -81,35 +77,7 @@ impl Backend {
         }
     }
 
-    /// Waits briefly until a request's records have taken its messages, so that the caller's next call finds them
-    /// blocked or free. The messages are delivered in any case.
-    async fn wait_for_records(
-        &self,
-        context: &CallContext,
-        id: &str,
-        request: &PrivacyRequest,
-        blocked: bool,
-    ) {
-        let Some(registered) = &request.head().registered else { return };
-        let is_pending = |record: &Record| {
-            record.restrictions().is_some_and(|own| match registered.kind {
-                RequestKind::Block => own.blocks.contains(id) != blocked,
-                RequestKind::ConsentWithdrawal => own.last_withdrawal_ms() < Some(registered.at_ms),
-                RequestKind::Access | RequestKind::Correction | RequestKind::Erasure => false,
-            })
-        };
-        let until = (Instant::now() + DELIVERY_WAIT.0).min(super::scan_deadline(context));
-        let mut pending = records_of(&registered.subjects);
-        while let Ok(records) = self.blocking_read(|| Record::load_all(&self.query.snapshot()?, pending)) {
-            pending = records.into_iter().filter(is_pending).map(|record| record.entity).collect();
-            if pending.is_empty() || Instant::now() >= until {
-                return;
-            }
-            tokio::time::sleep(DELIVERY_WAIT.1).await;
-        }
-    }
-
-    fn subject_from(&self, given: &v1::PersonRecord) -> Result<Subject, Failure> {
+    fn subject_from(&self, given: &v1::PersonRecord) -> Result<Subject> {
         let record = self.record_named(given.record.as_ref().map_or("", |record| &record.record))?;
         let Content::Case(case) = &record.content else {
             return Ok(Subject::new(record.entity, &Party::default(), 0));
@@ -133,6 +101,30 @@ impl Backend {
     }
 }
 
+impl Call {
+    /// Waits briefly until a request's records have taken its messages, so that the caller's next call finds them
+    /// blocked or free. The messages are delivered in any case.
+    async fn wait_for_records(&self, id: &str, request: &PrivacyRequest, blocked: bool) {
+        let Some(registered) = &request.head().registered else { return };
+        let is_pending = |record: &Record| {
+            record.restrictions().is_some_and(|own| match registered.kind {
+                RequestKind::Block => own.blocks.contains(id) != blocked,
+                RequestKind::ConsentWithdrawal => own.last_withdrawal_ms() < Some(registered.at_ms),
+                RequestKind::Access | RequestKind::Correction | RequestKind::Erasure => false,
+            })
+        };
+        let until = (Instant::now() + DELIVERY_WAIT.0).min(super::scan_deadline(&self.context));
+        let mut pending = records_of(&registered.subjects);
+        while let Ok(records) = self.blocking_read(|| Record::load_all(&self.query.snapshot()?, pending)) {
+            pending = records.into_iter().filter(is_pending).map(|record| record.entity).collect();
+            if pending.is_empty() || Instant::now() >= until {
+                return;
+            }
+            tokio::time::sleep(DELIVERY_WAIT.1).await;
+        }
+    }
+}
+
 fn records_of(subjects: &[Subject]) -> Vec<EntityRef> {
     subjects.iter().map(|subject| subject.record.clone()).collect()
 }
@@ -142,12 +134,11 @@ fn request_ref(id: &str) -> EntityRef {
 }
 
 pub(super) async fn register(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::RegisterPrivacyRequestRequest,
-) -> Result<v1::RegisterPrivacyRequestResponse, Failure> {
-    backend.enter_privacy(&context, None, Also::Nobody).await?;
+) -> Result<v1::RegisterPrivacyRequestResponse> {
+    call.read_barrier(None).await?;
+    call.enter_privacy(Also::Nobody).await?;
     let (kind, on) = (request_kind("kind", &message.kind)?, date_opt("received_on", &message.received_on)?);
     if message.records.len() > RECORDS_MAX {
         return Err(Failure::field(
@@ -158,99 +149,92 @@ pub(super) async fn register(
     }
     let mut subjects = Vec::<Subject>::new();
     for given in &message.records {
-        let subject = backend.subject_from(given)?;
+        let subject = call.subject_from(given)?;
         if subjects.iter().all(|known| known.record != subject.record) {
             if subject.record.kind == Kind::Case {
-                context.audit.note_cases(&subject.record.id);
+                call.context.audit.note_cases(&subject.record.id);
             }
             subjects.push(subject);
         }
     }
     // The id derives from the request, like a case id, so that a retry registers the same request.
-    let id = ids::case_id(&request.principal, ids::derived(request.request_id, 0));
-    let reference = backend.lasting_line(&message.reference, records_of(&subjects))?;
+    let id = ids::case_id(&call.request.principal, ids::derived(call.request.request_id, 0));
+    let reference = call.lasting_line(&message.reference, records_of(&subjects))?;
     let command = Command::Register { kind, reference, subjects, on };
-    let ((), mut meta) =
-        backend.command_to::<PrivacyRequest>(&context, request, request_ref(&id), command).await?;
-    let numbered = backend
-        .wait_for_number::<PrivacyRequest>(&context, &id, &mut meta, |one| one.head().number != 0)
-        .await;
+    let ((), mut meta) = call.command_to::<PrivacyRequest>(request_ref(&id), command).await?;
+    let numbered = call.wait_for_number::<PrivacyRequest>(&id, &mut meta, |one| one.head().number != 0).await;
     let Some(numbered) = numbered else {
         return Ok(v1::RegisterPrivacyRequestResponse {
             meta,
             request: Some(v1::PrivacyRequest { id, ..Default::default() }),
         });
     };
-    backend.wait_for_records(&context, &id, &numbered, numbered.head().closed.is_none()).await;
-    Ok(v1::RegisterPrivacyRequestResponse { meta, request: Some(backend.request_proto(&id, &numbered)) })
+    call.wait_for_records(&id, &numbered, numbered.head().closed.is_none()).await;
+    Ok(v1::RegisterPrivacyRequestResponse { meta, request: Some(call.request_proto(&id, &numbered)) })
 }
 
 pub(super) async fn extend(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::ExtendPrivacyRequestRequest,
-) -> Result<v1::ExtendPrivacyRequestResponse, Failure> {
-    backend.enter_privacy(&context, None, Also::Nobody).await?;
-    let (id, found) = backend.request_named(&message.request)?;
-    let reason = backend.lasting_line(&message.reason, records_of(found.subjects()))?;
+) -> Result<v1::ExtendPrivacyRequestResponse> {
+    call.read_barrier(None).await?;
+    call.enter_privacy(Also::Nobody).await?;
+    let (id, found) = call.request_named(&message.request)?;
+    let reason = call.lasting_line(&message.reason, records_of(found.subjects()))?;
     let command = Command::Extend { reason };
-    let ((), meta) =
-        backend.command_to::<PrivacyRequest>(&context, request, request_ref(&id), command).await?;
+    let ((), meta) = call.command_to::<PrivacyRequest>(request_ref(&id), command).await?;
     Ok(v1::ExtendPrivacyRequestResponse { meta })
 }
 
 pub(super) async fn close(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::ClosePrivacyRequestRequest,
-) -> Result<v1::ClosePrivacyRequestResponse, Failure> {
-    backend.enter_privacy(&context, None, Also::Nobody).await?;
-    let (id, found) = backend.request_named(&message.request)?;
-    let answer = backend.lasting_line(&message.answer, records_of(found.subjects()))?;
+) -> Result<v1::ClosePrivacyRequestResponse> {
+    call.read_barrier(None).await?;
+    call.enter_privacy(Also::Nobody).await?;
+    let (id, found) = call.request_named(&message.request)?;
+    let answer = call.lasting_line(&message.answer, records_of(found.subjects()))?;
     let command = Command::Close { refused: message.refused, answer };
-    let ((), meta) =
-        backend.command_to::<PrivacyRequest>(&context, request, request_ref(&id), command).await?;
-    backend.wait_for_records(&context, &id, &found, false).await;
+    let ((), meta) = call.command_to::<PrivacyRequest>(request_ref(&id), command).await?;
+    call.wait_for_records(&id, &found, false).await;
     Ok(v1::ClosePrivacyRequestResponse { meta })
 }
 
 pub(super) async fn list(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::ListPrivacyRequestsRequest,
-) -> Result<v1::ListPrivacyRequestsResponse, Failure> {
-    backend.enter_privacy(&context, message.read.as_ref(), Also::Auditors).await?;
+) -> Result<v1::ListPrivacyRequestsResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    call.enter_privacy(Also::Auditors).await?;
     let filter = [u8::from(message.open_only)];
-    let page = backend.page(&context, message.page_size, PAGE, &filter, &message.page_token)?;
-    let (after, meta) = (page.after.as_deref().map(cursor_from).transpose()?, backend.read_meta());
-    let found = backend.blocking_read(|| {
-        backend.query.snapshot()?.privacy_requests(message.open_only, after.as_ref(), page.size)
+    let page = call.page(message.page_size, PAGE, &filter, &message.page_token)?;
+    let (after, meta) = (page.after.as_deref().map(cursor_from).transpose()?, call.read_meta());
+    let found = call.blocking_read(|| {
+        call.query.snapshot()?.privacy_requests(message.open_only, after.as_ref(), page.size)
     })?;
     Ok(v1::ListPrivacyRequestsResponse {
         meta,
-        requests: found.items.iter().map(|(id, request)| backend.request_proto(id, request)).collect(),
+        requests: found.items.iter().map(|(id, request)| call.request_proto(id, request)).collect(),
         next_page_token: found
             .next
-            .map(|next| backend.next_page(&context, &filter, &cursor_bytes(&next)))
+            .map(|next| call.next_page(&filter, &cursor_bytes(&next)))
             .unwrap_or_default(),
     })
 }
 
 pub(super) async fn get(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::GetPrivacyRequestRequest,
-) -> Result<v1::GetPrivacyRequestResponse, Failure> {
-    backend.enter_privacy(&context, message.read.as_ref(), Also::Nobody).await?;
-    let (meta, world) = (backend.read_meta(), backend.query.world());
-    let (id, request) = backend.request_named(&message.request)?;
-    backend.record_read(&context, &request_ref(&id).to_string())?;
-    let found = backend.blocking_read(|| matches_of(&backend.query.snapshot()?, &request))?;
+) -> Result<v1::GetPrivacyRequestResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    call.enter_privacy(Also::Nobody).await?;
+    let (meta, world) = (call.read_meta(), call.query.world());
+    let (id, request) = call.request_named(&message.request)?;
+    call.record_read(&request_ref(&id).to_string())?;
+    let found = call.blocking_read(|| matches_of(&call.query.snapshot()?, &request))?;
     Ok(v1::GetPrivacyRequestResponse {
         meta,
-        request: Some(backend.request_proto(&id, &request)),
+        request: Some(call.request_proto(&id, &request)),
         records: found.iter().map(|one| match_proto(one, &world.catalogue)).collect(),
     })
 }

@@ -2,9 +2,8 @@
 
 use super::{Also, records::record_proto, scan_deadline};
 use crate::{
-    backend::WriteRequest,
-    failure::{Failure, Language},
-    middleware::CallContext,
+    call::{Call, NodeRead, NodeWrite},
+    failure::{Failure, Language, Result},
     node_backend::NodeBackend,
 };
 use okno_domain::{
@@ -41,7 +40,7 @@ fn term(rule: &RetentionRule, catalogue: &Catalogue, language: Language) -> v1::
     }
 }
 
-pub(super) fn request_kind(path: &str, name: &str) -> Result<RequestKind, Failure> {
+pub(super) fn request_kind(path: &str, name: &str) -> Result<RequestKind> {
     RequestKind::parse(name).ok_or_else(|| {
         let known = RequestKind::ALL.map(RequestKind::name).join(", ");
         Failure::field(path, &format!("ожидается одно из: {known}"), &format!("expected one of {known}"))
@@ -50,7 +49,7 @@ pub(super) fn request_kind(path: &str, name: &str) -> Result<RequestKind, Failur
 
 impl NodeBackend {
     /// Reads a rule as people type it, and checks its scope.
-    fn rule_from(&self, term: Option<v1::RetentionTerm>) -> Result<RetentionRule, Failure> {
+    fn rule_from(&self, term: Option<v1::RetentionTerm>) -> Result<RetentionRule> {
         let (term, world) = (term.unwrap_or_default(), self.query.world());
         let class = RecordClass::parse(&term.kind).ok_or_else(|| {
             let known = RecordClass::ALL.map(RecordClass::name).join(", ");
@@ -74,19 +73,21 @@ impl NodeBackend {
         world.directory.privacy().check(&rule, &world.catalogue).map_err(Failure::Refused)?;
         Ok(rule)
     }
+}
 
+impl Call {
     /// Counts the records that `rule` would erase earlier than the present terms do. With `first_only`, it stops at
     /// the first one that is due.
     fn preview_rule(
         &self,
-        context: &CallContext,
+        node: &NodeBackend,
         rule: &RetentionRule,
         first_only: bool,
-    ) -> Result<v1::PreviewRetentionTermResponse, Failure> {
-        let (world, now_ms, until) = (self.query.world(), self.wall_ms(), scan_deadline(context));
+    ) -> Result<v1::PreviewRetentionTermResponse> {
+        let (world, now_ms, until) = (self.query.world(), self.wall_ms(), scan_deadline(&self.context));
         let (mut new, none) = (world.directory.privacy().clone(), Policy::default());
         // Paused terms erase nothing, and setting one resumes all of them.
-        let resumes = rule.period.is_some() && new.is_paused(self.cluster.origin().0);
+        let resumes = rule.period.is_some() && new.is_paused(node.cluster.origin().0);
         let (old, classes) = match resumes {
             true => (&none, RecordClass::ALL.to_vec()),
             false => (world.directory.privacy(), vec![rule.class]),
@@ -94,7 +95,7 @@ impl NodeBackend {
         new.put(&Arc::new(rule.clone()));
         let mut found = v1::PreviewRetentionTermResponse {
             meta: self.read_meta(),
-            term: Some(term(rule, &world.catalogue, context.language)),
+            term: Some(term(rule, &world.catalogue, self.context.language)),
             short: rule.period.is_some_and(|period| period.is_short(rule.class)),
             ..Default::default()
         };
@@ -130,18 +131,18 @@ impl NodeBackend {
 }
 
 pub(super) async fn get_policy(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::GetPrivacyPolicyRequest,
-) -> Result<v1::GetPrivacyPolicyResponse, Failure> {
-    backend.enter_privacy(&context, message.read.as_ref(), Also::Auditors).await?;
-    let (meta, world) = (backend.read_meta(), backend.query.world());
+) -> Result<v1::GetPrivacyPolicyResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    call.enter_privacy(Also::Auditors).await?;
+    let (meta, world) = (call.read_meta(), call.query.world());
     let (policy, settings) = (world.directory.privacy(), world.directory.privacy().settings());
     let days = |kind: RequestKind| (kind.name().to_owned(), u32::from(settings.request_term(kind).days));
     Ok(v1::GetPrivacyPolicyResponse {
         meta,
-        terms: policy.rules().map(|rule| term(rule, &world.catalogue, context.language)).collect(),
-        paused: policy.is_paused(backend.cluster.origin().0),
+        terms: policy.rules().map(|rule| term(rule, &world.catalogue, call.context.language)).collect(),
+        paused: policy.is_paused(call.node.cluster.origin().0),
         settings: Some(v1::PrivacySettings {
             operator_name: settings.operator_name.clone(),
             operator_address: settings.operator_address.clone(),
@@ -153,12 +154,11 @@ pub(super) async fn get_policy(
 }
 
 pub(super) async fn put_settings(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::PutPrivacySettingsRequest,
-) -> Result<v1::PutPrivacySettingsResponse, Failure> {
-    backend.enter_privacy(&context, None, Also::Nobody).await?;
+) -> Result<v1::PutPrivacySettingsResponse> {
+    call.read_barrier(None).await?;
+    call.enter_privacy(Also::Nobody).await?;
     let given = message.settings.unwrap_or_default();
     let mut settings = Settings {
         operator_name: typed::line(&given.operator_name),
@@ -172,36 +172,35 @@ pub(super) async fn put_settings(
         settings.request_days.extend((days != kind.default_term().days).then_some((kind, days)));
     }
     let command = Command::PutPrivacySettings(Box::new(settings));
-    let (_, meta) = backend.command_to::<Directory>(&context, request, directory_ref(), command).await?;
+    let (_, meta) = call.command_to::<Directory>(directory_ref(), command).await?;
     Ok(v1::PutPrivacySettingsResponse { meta })
 }
 
 pub(super) async fn preview(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::PreviewRetentionTermRequest,
-) -> Result<v1::PreviewRetentionTermResponse, Failure> {
-    backend.enter_privacy(&context, message.read.as_ref(), Also::Nobody).await?;
-    backend.preview_rule(&context, &backend.rule_from(message.term)?, false)
+) -> Result<v1::PreviewRetentionTermResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    call.enter_privacy(Also::Nobody).await?;
+    call.preview_rule(&call.node, &call.node.rule_from(message.term)?, false)
 }
 
 pub(super) async fn put(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::PutRetentionTermRequest,
-) -> Result<v1::PutRetentionTermResponse, Failure> {
-    backend.enter_privacy(&context, None, Also::Nobody).await?;
-    let rule = backend.rule_from(message.term)?;
+) -> Result<v1::PutRetentionTermResponse> {
+    call.read_barrier(None).await?;
+    call.enter_privacy(Also::Nobody).await?;
+    let rule = call.node.rule_from(message.term)?;
     // The directory refuses a short term itself, but only a scan shows what is due.
     if !message.confirmed {
-        let found = backend.preview_rule(&context, &rule, true)?;
+        let found = call.preview_rule(&call.node, &rule, true)?;
         if found.due_now > 0 || found.partial {
             let details = if found.partial { "could not all be checked" } else { "would be erased at once" };
             return Err(Failure::Refused(refuse(RETENTION_UNCONFIRMED).with("records", details)));
         }
     }
     let command = Command::PutRetention { rule, confirmed: message.confirmed };
-    let (_, meta) = backend.command_to::<Directory>(&context, request, directory_ref(), command).await?;
+    let (_, meta) = call.command_to::<Directory>(directory_ref(), command).await?;
     Ok(v1::PutRetentionTermResponse { meta })
 }

@@ -8,10 +8,10 @@ use self::{
     notary::{Notary, signed, signing_failure},
 };
 use crate::{
-    failure::{Failure, Language},
+    call::NodeRead,
+    failure::{Failure, Language, Result},
     features::history::{describe_outside, is_internal},
     lookup::{case_ref, case_unknown},
-    middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
 };
@@ -37,24 +37,24 @@ pub fn routes(routes: &mut Routes, notary: Arc<Notary>) {
 }
 
 async fn get_case_proof(
-    (backend, notary): (Arc<NodeBackend>, Arc<Notary>),
-    context: CallContext,
+    call: NodeRead,
+    notary: Arc<Notary>,
     message: v1::GetCaseProofRequest,
-) -> Result<v1::GetCaseProofResponse, Failure> {
+) -> Result<v1::GetCaseProofResponse> {
     let target = case_ref(&message.case_id)?;
     let key = entity_key(&target).map_err(|_| case_unknown())?;
-    let page = backend.page(&context, 0, (0, 0), target.id.as_bytes(), &message.page_token)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let number = backend.readable_case(&context, &target.id)?.value.head().public_number();
-    backend.require_level(&context, level::LIFE_CYCLE).await?;
+    let page = call.page(0, (0, 0), target.id.as_bytes(), &message.page_token)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let number = call.readable_case(&target.id)?.value.head().public_number();
+    call.require_level(level::LIFE_CYCLE).await?;
     // The first page fixes the subject, so that later changes of the case do not alter it.
     let (subject, after): (Subject, u64) = match page.after {
         Some(position) => serde_json::from_slice(&position).map_err(|_| Failure::page_token_stale())?,
         None => {
             let newest =
-                backend.blocking_read(|| notary::view(&backend).history_indexes(&key, u64::MAX, 1))?;
+                call.blocking_read(|| notary::view(&call.node).history_indexes(&key, u64::MAX, 1))?;
             let subject = Subject {
-                cluster: backend.cluster.status().cluster.to_string(),
+                cluster: call.node.cluster.status().cluster.to_string(),
                 entity: key.to_string(),
                 number: number.map(|number| number.to_string()).unwrap_or_default(),
                 last: newest.first().copied().ok_or_else(case_unknown)?,
@@ -62,20 +62,19 @@ async fn get_case_proof(
             (subject, 0)
         }
     };
-    notary.cover(&backend, subject.last, context.deadline).await?;
-    let meta = backend.read_meta();
+    notary.cover(&call.node, subject.last, call.context.deadline).await?;
+    let meta = call.read_meta();
     let (entries, checkpoints) =
-        backend.blocking_read(|| read_page(&backend, &target, (after, subject.last), context.language))?;
+        call.blocking_read(|| read_page(&call.node, &target, (after, subject.last), call.context.language))?;
     let next_page_token = match entries.last().map(|entry| entry.row.index) {
         Some(reached) if reached < subject.last => {
             let position =
                 serde_json::to_vec(&(&subject, reached)).expect("numbers and texts have a JSON form");
-            backend.next_page(&context, target.id.as_bytes(), &position)
+            call.next_page(target.id.as_bytes(), &position)
         }
         _ => String::new(),
     };
-    let history =
-        History::page(subject, entries, checkpoints, &notary.key()?, Time(backend.platform.now_ms()));
+    let history = History::page(subject, entries, checkpoints, &notary.key()?, Time(call.platform.now_ms()));
     let history_json =
         history.and_then(|history| history.to_json()).map_err(|error| signing_failure(&error))?;
     Ok(v1::GetCaseProofResponse { meta, history_json, next_page_token })
@@ -142,14 +141,13 @@ fn unproved(index: u64, detail: &str) -> StorageError {
 }
 
 async fn list_checkpoints(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::ListCheckpointsRequest,
-) -> Result<v1::ListCheckpointsResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let meta = backend.read_meta();
-    let found = backend.blocking_read(|| {
-        let view = notary::view(&backend);
+) -> Result<v1::ListCheckpointsResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let meta = call.read_meta();
+    let found = call.blocking_read(|| {
+        let view = notary::view(&call.node);
         match checkpoints::first_that(&view, |note| note.number > message.after)? {
             Some(first) => checkpoints::starting_at(&view, first.index, CHECKPOINTS_PAGE),
             None => Ok(Vec::new()),

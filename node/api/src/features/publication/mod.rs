@@ -3,9 +3,9 @@
 //! accident.
 
 use crate::{
-    failure::Failure,
+    call::NodeCall,
+    failure::{Failure, Result},
     features::{catalogue, queue},
-    middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
     sessions::now_ms,
@@ -18,7 +18,6 @@ use okno_domain::{
 };
 use okno_proto::v1::{self, PublicationPart};
 use okno_reports::{FactKind, Period, compute::measure_values_by_office, measure};
-use std::sync::Arc;
 
 /// The report measures that are published: the code, and Russian and English labels that are clear without
 /// the report.
@@ -53,7 +52,7 @@ fn put_waits(office: &mut v1::PublishedOffice, queue: &Queue, now_ms: i64) {
     office.recent_wait_minutes = waits_ms.checked_div(called).map(minutes);
 }
 
-fn offices(backend: &NodeBackend) -> Result<Vec<v1::PublishedOffice>, Failure> {
+fn offices(backend: &NodeBackend) -> Result<Vec<v1::PublishedOffice>> {
     let (world, now_ms) = (backend.query.world(), now_ms());
     backend.blocking_read(|| {
         let snapshot = backend.query.snapshot()?;
@@ -112,7 +111,7 @@ fn published(office: &str, name: &str, cells: &[Option<f64>], month_over: bool) 
     v1::PublishedFigures { office: office.to_owned(), name: name.to_owned(), figures: measures }
 }
 
-async fn measures(backend: &NodeBackend, month: &str) -> Result<Vec<v1::PublishedFigures>, Failure> {
+async fn measures(backend: &NodeBackend, month: &str) -> Result<Vec<v1::PublishedFigures>> {
     let from: Date = format!("{month}-01").parse().map_err(|_| {
         Failure::field("month", "нужен месяц, например 2026-12", "expected a month such as 2026-12")
     })?;
@@ -137,23 +136,22 @@ pub fn routes(routes: &mut Routes) {
 }
 
 async fn get_publication(
-    backend: Arc<NodeBackend>,
-    _: CallContext,
+    call: NodeCall,
     message: v1::GetPublicationRequest,
-) -> Result<v1::GetPublicationResponse, Failure> {
-    let mut response = v1::GetPublicationResponse { meta: backend.read_meta(), ..Default::default() };
+) -> Result<v1::GetPublicationResponse> {
+    let mut response = v1::GetPublicationResponse { meta: call.read_meta(), ..Default::default() };
     match message.part() {
         PublicationPart::Services => {
-            let catalogue = backend.query.world().catalogue.clone();
-            let active = catalogue.services_on(backend.catalogue_day()).filter(|service| {
-                catalogue.takes_cases(service, backend.catalogue_day()) && !service.is_unnamed()
+            let catalogue = call.query.world().catalogue.clone();
+            let active = catalogue.services_on(call.catalogue_day()).filter(|service| {
+                catalogue.takes_cases(service, call.catalogue_day()) && !service.is_unnamed()
             });
             response.services =
                 active.map(|service| catalogue::convert::service(service, &catalogue)).collect();
-            response.guides = super::guides::published(&backend)?;
+            response.guides = super::guides::published(&call)?;
         }
-        PublicationPart::Offices => response.offices = offices(&backend)?,
-        PublicationPart::Figures => response.figures = measures(&backend, &message.month).await?,
+        PublicationPart::Offices => response.offices = offices(&call.node)?,
+        PublicationPart::Figures => response.figures = measures(&call.node, &message.month).await?,
         PublicationPart::Unspecified => {
             return Err(Failure::field("part", "что опубликовать", "expected services, offices or figures"));
         }

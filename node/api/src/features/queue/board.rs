@@ -11,10 +11,10 @@
 
 use crate::{
     backend::Backend,
-    failure::Failure,
+    call::Call,
+    failure::{Failure, Result},
     journal_stream::{STALL_TIMEOUT, stopping},
     lookup::office_unknown,
-    middleware::CallContext,
     wire::{self, timestamp},
 };
 use futures::{Stream, StreamExt};
@@ -357,35 +357,31 @@ async fn follow(
 }
 
 /// Starts a stream of an office's board.
-pub fn start(
-    backend: &Arc<Backend>,
-    context: &CallContext,
-    message: &v1::WatchBoardRequest,
-) -> Result<BoardStream, Failure> {
-    let directory = backend.query.world().directory.clone();
+pub fn start(call: &Call, message: &v1::WatchBoardRequest) -> Result<BoardStream> {
+    let directory = call.query.world().directory.clone();
     if directory.office(&message.office).is_none() {
         return Err(office_unknown(&directory, &message.office));
     }
-    backend.platform.expect_replicated(&message.office)?;
-    let permit = backend.take_watch(context)?;
-    let hall = backend.blocking_read(|| backend.boards.hall(backend, &message.office))?;
+    call.platform.expect_replicated(&message.office)?;
+    let permit = call.take_watch()?;
+    let hall = call.blocking_read(|| call.boards.hall(call, &message.office))?;
     let (frames, received) = mpsc::channel(QUEUE_MAX);
     let (ended, end) = oneshot::channel();
     let position = hall.position.clone();
     let board = Board {
-        backend: backend.clone(),
+        backend: call.backend.clone(),
         hall,
         position,
         // On an office server, always start with the full board. The cluster may have sent entries that the
         // replica lacks.
-        after: message.after.filter(|_| backend.platform.office().is_none()),
-        from_index: backend.query.applied().0,
+        after: message.after.filter(|_| call.platform.office().is_none()),
+        from_index: call.query.applied().0,
         frames,
         _permit: permit,
     };
-    let language = context.language;
-    backend.boards.sent.streams.fetch_add(1, Ordering::Relaxed);
-    let counted = Arc::clone(backend);
+    let language = call.context.language;
+    call.boards.sent.streams.fetch_add(1, Ordering::Relaxed);
+    let counted = Arc::clone(call);
     tokio::spawn(async move {
         let failure = board.run().await;
         counted.boards.sent.streams.fetch_sub(1, Ordering::Relaxed);

@@ -5,7 +5,8 @@ use super::{convert, settings};
 use crate::{
     access::grants::outside_rights,
     backend::Backend,
-    failure::Failure,
+    call::{Call, ReadCall},
+    failure::{Failure, Result},
     lookup,
     middleware::CallContext,
     platform::link_needed_for,
@@ -74,7 +75,7 @@ impl Backend {
 
     /// Refuses booking at an offline office server if the office counts its windows. The cluster goes on booking
     /// meanwhile, and only one side can know which windows are still free.
-    pub(crate) fn expect_booking_here(&self, office: &str) -> Result<(), Failure> {
+    pub(crate) fn expect_booking_here(&self, office: &str) -> Result<()> {
         let by_windows = self.query.world().directory.queue_settings(office).booking.capacity.by_windows;
         if by_windows && self.platform.office().is_some() {
             return Err(link_needed_for(
@@ -85,17 +86,49 @@ impl Backend {
         Ok(())
     }
 
+    /// Returns the directory as it would be with different queue settings or without one window, for a
+    /// preview. Nothing is committed.
+    pub(crate) fn preview_directory(
+        &self,
+        office: &str,
+        settings: Option<v1::QueueSettings>,
+        without_window: &str,
+    ) -> Result<Arc<Directory>> {
+        let present = self.query.world().directory.clone();
+        let settings = settings.map(|settings| {
+            settings::command(Some(v1::QueueSettings { office: office.to_owned(), ..settings }))
+        });
+        let mut commands: Vec<Command> = settings.transpose()?.into_iter().collect();
+        if !without_window.is_empty() {
+            let number = lookup::resolve_window(&present, office, without_window);
+            commands.push(Command::RemoveWindow { office: office.to_owned(), number });
+        }
+        if commands.is_empty() {
+            return Ok(present);
+        }
+        let mut directory = Directory::clone(&present);
+        for command in &commands {
+            let decision =
+                self.with_queue_context(office, &present, |context| directory.decide(command, context));
+            let meta = EventMeta { time_ms: self.query.applied().1, origin: self.node_origin() };
+            let events = decision.map_err(Failure::Refused)?.events;
+            events.iter().for_each(|event| directory.evolve(event, &meta));
+        }
+        Ok(Arc::new(directory))
+    }
+}
+
+impl Call {
     /// Returns the number of bookings in `scope` that cannot take place after the committed `change`. Returns
     /// `None` if they cannot be counted, for example because this node has not applied the change in time.
     ///
     /// It also has the queues warn the visitors who get text messages.
     pub(crate) async fn hindered_after(
         &self,
-        context: &CallContext,
         change: Option<&v1::WriteMeta>,
         scope: BookingScope<'_>,
     ) -> Option<u32> {
-        self.wait_applied(context, change?.applied_index).await.ok()?;
+        self.wait_applied(change?.applied_index).await.ok()?;
         let directory = self.query.world().directory.clone();
         let today = |office: &str| {
             let offset_minutes = directory.office(office).map_or(0, |office| office.utc_offset_minutes);
@@ -133,88 +166,55 @@ impl Backend {
         }
         u32::try_from(hindered).ok()
     }
+}
 
-    /// Returns the directory as it would be with different queue settings or without one window, for a
-    /// preview. Nothing is committed.
-    pub(crate) fn preview_directory(
-        &self,
-        office: &str,
-        settings: Option<v1::QueueSettings>,
-        without_window: &str,
-    ) -> Result<Arc<Directory>, Failure> {
-        let present = self.query.world().directory.clone();
-        let settings = settings.map(|settings| {
-            settings::command(Some(v1::QueueSettings { office: office.to_owned(), ..settings }))
-        });
-        let mut commands: Vec<Command> = settings.transpose()?.into_iter().collect();
-        if !without_window.is_empty() {
-            let number = lookup::resolve_window(&present, office, without_window);
-            commands.push(Command::RemoveWindow { office: office.to_owned(), number });
-        }
-        if commands.is_empty() {
-            return Ok(present);
-        }
-        let mut directory = Directory::clone(&present);
-        for command in &commands {
-            let decision =
-                self.with_queue_context(office, &present, |context| directory.decide(command, context));
-            let meta = EventMeta { time_ms: self.query.applied().1, origin: self.node_origin() };
-            let events = decision.map_err(Failure::Refused)?.events;
-            events.iter().for_each(|event| directory.evolve(event, &meta));
-        }
-        Ok(Arc::new(directory))
+pub(super) async fn list_bookings(
+    call: ReadCall,
+    mut message: v1::ListBookingsRequest,
+) -> Result<v1::ListBookingsResponse> {
+    message.office = call.resolve_office(&message.office);
+    let office = message.office.as_str();
+    required("office", office)?;
+    let day = wire::date_opt("day", &message.day)?;
+    let mut filter = format!("{office}\0{}", message.day).into_bytes();
+    if message.hindered {
+        let query = v1::ListBookingsRequest {
+            read: None,
+            page_size: 0,
+            page_token: String::new(),
+            ..message.clone()
+        };
+        filter.extend(query.encode_to_vec());
     }
-
-    pub(crate) async fn list_bookings(
-        &self,
-        context: &CallContext,
-        mut message: v1::ListBookingsRequest,
-    ) -> Result<v1::ListBookingsResponse, Failure> {
-        message.office = self.resolve_office(&message.office);
-        let office = message.office.as_str();
-        required("office", office)?;
-        let day = wire::date_opt("day", &message.day)?;
-        let mut filter = format!("{office}\0{}", message.day).into_bytes();
-        if message.hindered {
-            let query = v1::ListBookingsRequest {
-                read: None,
-                page_size: 0,
-                page_token: String::new(),
-                ..message.clone()
-            };
-            filter.extend(query.encode_to_vec());
-        }
-        let page = self.page(context, message.page_size, PAGE, &filter, &message.page_token)?;
-        self.read_barrier(context, message.read.as_ref()).await?;
-        self.check_office(context, office)?;
-        self.record_read(context, &format!("bookings of {office}"))?;
-        let meta = self.read_meta();
-        let directory = self.preview_directory(office, message.settings.clone(), &message.without_window)?;
-        let queue = self.queue_of(context, office, Subset::Bookings(day)).await?;
-        let queue = queue.map_or_else(|| Queue::empty(office), |read| read.value);
-        let (bookings, next_page_token) = self.with_queue_context(office, &directory, |queue_context| {
-            let visible = |booking: &&Booking| {
-                day.is_none_or(|day| booking.booking.day == day)
-                    && may_see(context, booking)
-                    && (!message.hindered || queue.hindrance(booking, queue_context).is_some())
-            };
-            let named =
-                queue.bookings().filter(visible).map(|booking| (booking.booking.part_name(), booking));
-            let (found, next) = self.page_by_text(context, &page, &filter, named, |(name, _)| name);
-            let found = found.into_iter().map(|(_, booking)| {
-                let mut shown = convert::booking(office, booking, queue.hindrance(booking, queue_context));
-                let reached = |grant: &Grant| grant.all_cases && grant.covers(office, &booking.service);
-                if !is_own(context, booking)
-                    && !outside_rights(context.caller(), &directory).is_none_or(reached)
-                {
-                    shown.reference.clear();
-                }
-                shown
-            });
-            (found.collect(), next)
+    let page = call.page(message.page_size, PAGE, &filter, &message.page_token)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    call.check_office(office)?;
+    call.record_read(&format!("bookings of {office}"))?;
+    let meta = call.read_meta();
+    let directory = call.preview_directory(office, message.settings.clone(), &message.without_window)?;
+    let queue = call.queue_of(office, Subset::Bookings(day)).await?;
+    let queue = queue.map_or_else(|| Queue::empty(office), |read| read.value);
+    let (bookings, next_page_token) = call.with_queue_context(office, &directory, |queue_context| {
+        let visible = |booking: &&Booking| {
+            day.is_none_or(|day| booking.booking.day == day)
+                && may_see(&call.context, booking)
+                && (!message.hindered || queue.hindrance(booking, queue_context).is_some())
+        };
+        let named = queue.bookings().filter(visible).map(|booking| (booking.booking.part_name(), booking));
+        let (found, next) = call.page_by_text(&page, &filter, named, |(name, _)| name);
+        let found = found.into_iter().map(|(_, booking)| {
+            let mut shown = convert::booking(office, booking, queue.hindrance(booking, queue_context));
+            let reached = |grant: &Grant| grant.all_cases && grant.covers(office, &booking.service);
+            if !is_own(&call.context, booking)
+                && !outside_rights(call.caller(), &directory).is_none_or(reached)
+            {
+                shown.reference.clear();
+            }
+            shown
         });
-        Ok(v1::ListBookingsResponse { meta, bookings, next_page_token })
-    }
+        (found.collect(), next)
+    });
+    Ok(v1::ListBookingsResponse { meta, bookings, next_page_token })
 }
 
 /// Returns whether the caller may see a booking. A portal sees only the bookings that it made.

@@ -14,7 +14,8 @@ use super::{
 use crate::{
     access::grants::is_outside,
     backend::Backend,
-    failure::Failure,
+    call::Call,
+    failure::{Failure, Result},
     journal_stream::{self, Subscriber, Wakeup},
     lookup::office_unknown,
     middleware::CallContext,
@@ -38,23 +39,19 @@ const ROWS_MAX: usize = 256;
 pub type QueueStream = Pin<Box<dyn Stream<Item = Result<v1::WatchQueueResponse, tonic::Status>> + Send>>;
 
 /// Starts a stream of an office's queue events.
-pub fn start(
-    backend: &Arc<Backend>,
-    context: &CallContext,
-    message: &v1::WatchQueueRequest,
-) -> Result<QueueStream, Failure> {
-    let directory = backend.query.world().directory.clone();
+pub fn start(call: &Call, message: &v1::WatchQueueRequest) -> Result<QueueStream> {
+    let directory = call.query.world().directory.clone();
     if directory.office(&message.office).is_none() {
         return Err(office_unknown(&directory, &message.office));
     }
-    let permit = backend.take_watch(context)?;
+    let permit = call.take_watch()?;
     let after = match message.resume_token.as_str() {
-        "" if message.follow => backend.query.applied().0,
+        "" if message.follow => call.query.applied().0,
         "" => 0,
-        token => backend.tokens.decode_resume(token).map_err(|_| Failure::page_token_stale())?,
+        token => call.tokens.decode_resume(token).map_err(|_| Failure::page_token_stale())?,
     };
-    if let Some(office) = backend.platform.office() {
-        backend.platform.expect_replicated(&message.office)?;
+    if let Some(office) = call.platform.office() {
+        call.platform.expect_replicated(&message.office)?;
         // An office server's journal starts at the point where it went offline.
         match message.resume_token.as_str() {
             "" if message.follow => {}
@@ -65,19 +62,19 @@ pub fn start(
     }
     let streamer = |reader| {
         let streamer = QueueStreamer {
-            backend: backend.clone(),
+            backend: call.backend.clone(),
             queue: EntityRef { kind: Kind::Queue, id: message.office.clone() },
             follow: message.follow,
             after,
-            through: backend.query.applied().0,
+            through: call.query.applied().0,
             hindered: BTreeMap::new(),
             checked_versions: None,
-            context: context.clone(),
+            context: call.context.clone(),
             reader,
         };
         streamer.run()
     };
-    Ok(journal_stream::stream(permit, context.language, streamer))
+    Ok(journal_stream::stream(permit, call.context.language, streamer))
 }
 
 struct QueueStreamer {

@@ -1,6 +1,6 @@
 //! Expected waits, for tickets, boards and the public pages (R-Q3).
 
-use crate::{backend::Backend, failure::Failure, middleware::CallContext, wire::required};
+use crate::{backend::Backend, call::ReadCall, failure::Result, wire::required};
 use jiff::civil::Date;
 use okno_domain::{
     entity::{Context, Entity},
@@ -74,22 +74,22 @@ impl Backend {
 }
 
 pub(crate) async fn get_waits(
-    (backend, public_address): (Arc<Backend>, Arc<str>),
-    context: CallContext,
+    call: ReadCall,
+    public_address: Arc<str>,
     message: v1::GetWaitsRequest,
-) -> Result<v1::GetWaitsResponse, Failure> {
-    let office = backend.resolve_office(required("office", &message.office)?);
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    if context.caller().kind == identity::Kind::Board {
-        backend.check_device(&context, &office)?;
+) -> Result<v1::GetWaitsResponse> {
+    let office = call.resolve_office(required("office", &message.office)?);
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    if call.caller().kind == identity::Kind::Board {
+        call.check_device(&office)?;
     } else {
-        backend.check_office(&context, &office)?;
+        call.check_office(&office)?;
     }
-    backend.expect_office(&context, &office).await?;
-    backend.platform.expect_replicated(&office)?;
-    let meta = backend.read_meta();
+    call.expect_office(&office).await?;
+    call.platform.expect_replicated(&office)?;
+    let meta = call.read_meta();
     // The public pages do not know the tickets that an offline office issues.
-    let has_page = !public_address.is_empty() && backend.platform.office().is_none();
+    let has_page = !public_address.is_empty() && call.platform.office().is_none();
     let answer = |queue: &Queue, hall: &Context<'_>| {
         let forecast = queue.forecast(hall);
         let waiting = forecast.waiting.iter().map(|(ticket, minutes)| v1::TicketWait {
@@ -107,5 +107,5 @@ pub(crate) async fn get_waits(
             place_url: link.map(|link| format!("{public_address}/public/place/{link}")).unwrap_or_default(),
         }
     };
-    backend.blocking_read(|| backend.read_hall(&office, answer))
+    call.blocking_read(|| call.read_hall(&office, answer))
 }

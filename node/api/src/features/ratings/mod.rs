@@ -3,11 +3,11 @@
 
 use crate::{
     access::grants::{not_granted, outside_rights},
-    backend::{Backend, WriteRequest, unexpected_reply},
-    failure::{Failure, Language},
+    backend::{Backend, unexpected_reply},
+    call::{Call, NodeRead, NodeWrite},
+    failure::{Failure, Language, Result},
     features::applicants::{ReceiptLimiters, verify_receipt},
     middleware::CallContext,
-    node_backend::NodeBackend,
     rpc::Routes,
     wire::date,
 };
@@ -44,7 +44,7 @@ fn refused(reason: Reason) -> Failure {
     Failure::Refused(refuse(reason))
 }
 
-fn check_length(field: &str, text: &str) -> Result<(), Failure> {
+fn check_length(field: &str, text: &str) -> Result<()> {
     if text.len() > INPUT_BYTES_MAX {
         return Err(Failure::field(field, "слишком длинно", "expected at most 200 bytes"));
     }
@@ -52,42 +52,12 @@ fn check_length(field: &str, text: &str) -> Result<(), Failure> {
 }
 
 impl Backend {
-    fn case_to_rate(&self, number: &str) -> Result<(Case, CaseNumber), Failure> {
+    fn case_to_rate(&self, number: &str) -> Result<(Case, CaseNumber)> {
         let number = number.parse().map_err(|_| refused(MARK_CASE_UNKNOWN))?;
         Ok((self.case_by_number(number)?.ok_or_else(|| refused(MARK_CASE_UNKNOWN))?, number))
     }
 
-    /// Returns the case that a receipt entitles the caller to rate. At a kiosk of the case's own office the
-    /// number is enough, because a scanner reads nothing else, unless the office requires the code. Other
-    /// callers must always give the receipt's code.
-    async fn case_of_receipt(
-        &self,
-        context: &CallContext,
-        tries: &ReceiptLimiters,
-        receipt: Option<&v1::Receipt>,
-    ) -> Result<(Case, CaseNumber), Failure> {
-        let caller = context.caller();
-        if caller.kind != identity::Kind::Kiosk {
-            return verify_receipt(self, context, tries, receipt).await;
-        }
-        let (case, number) = self.case_to_rate(receipt.map_or("", |receipt| &receipt.number))?;
-        let world = self.query.world();
-        let own = |office: &Office| office.kiosks.iter().any(|kiosk| **kiosk == *caller.id);
-        if !case.working_offices().any(|office| world.directory.office(office).is_some_and(own)) {
-            self.record_denial(context, MARK_OFFICE_FOREIGN.code);
-            return Err(refused(MARK_OFFICE_FOREIGN));
-        }
-        if !world.directory.queue_settings(&case.head().office).rating_needs_code {
-            return Ok((case, number));
-        }
-        // A kiosk asks for the code after this refusal, which is no failed attempt.
-        if receipt.is_none_or(|receipt| receipt.code.trim().is_empty()) {
-            return Err(refused(MARK_CODE_NEEDED));
-        }
-        verify_receipt(self, context, tries, receipt).await
-    }
-
-    fn rating_warnings(&self, rules: &Rules) -> Result<Vec<String>, Failure> {
+    fn rating_warnings(&self, rules: &Rules) -> Result<Vec<String>> {
         let world = self.query.world();
         let mut warnings = Vec::new();
         if !rules.channel.is_empty() {
@@ -109,7 +79,38 @@ impl Backend {
     }
 }
 
-fn about(case: &Case) -> Result<Box<RatedCase>, Failure> {
+impl Call {
+    /// Returns the case that a receipt entitles the caller to rate. At a kiosk of the case's own office the
+    /// number is enough, because a scanner reads nothing else, unless the office requires the code. Other
+    /// callers must always give the receipt's code.
+    async fn case_of_receipt(
+        &self,
+        tries: &ReceiptLimiters,
+        receipt: Option<&v1::Receipt>,
+    ) -> Result<(Case, CaseNumber)> {
+        let caller = self.caller();
+        if caller.kind != identity::Kind::Kiosk {
+            return verify_receipt(self, tries, receipt).await;
+        }
+        let (case, number) = self.case_to_rate(receipt.map_or("", |receipt| &receipt.number))?;
+        let world = self.query.world();
+        let own = |office: &Office| office.kiosks.iter().any(|kiosk| **kiosk == *caller.id);
+        if !case.working_offices().any(|office| world.directory.office(office).is_some_and(own)) {
+            self.record_denial(MARK_OFFICE_FOREIGN.code);
+            return Err(refused(MARK_OFFICE_FOREIGN));
+        }
+        if !world.directory.queue_settings(&case.head().office).rating_needs_code {
+            return Ok((case, number));
+        }
+        // A kiosk asks for the code after this refusal, which is no failed attempt.
+        if receipt.is_none_or(|receipt| receipt.code.trim().is_empty()) {
+            return Err(refused(MARK_CODE_NEEDED));
+        }
+        verify_receipt(self, tries, receipt).await
+    }
+}
+
+fn about(case: &Case) -> Result<Box<RatedCase>> {
     RatedCase::of(case).map(Box::new).ok_or_else(|| refused(MARK_CASE_UNKNOWN))
 }
 
@@ -123,7 +124,7 @@ fn offices_of<'a>(
     context: &CallContext,
     directory: &'a Directory,
     requested: &str,
-) -> Result<Vec<&'a Office>, Failure> {
+) -> Result<Vec<&'a Office>> {
     let caller = context.caller();
     let own = match directory.person(&caller.id) {
         _ if caller.kind != identity::Kind::Operator => None,
@@ -182,15 +183,15 @@ pub fn routes(routes: &mut Routes, tries: ReceiptLimiters) {
 }
 
 async fn check_mark(
-    (backend, tries): (Arc<NodeBackend>, ReceiptLimiters),
-    context: CallContext,
+    call: NodeRead,
+    tries: ReceiptLimiters,
     message: v1::CheckMarkRequest,
-) -> Result<v1::CheckMarkResponse, Failure> {
-    backend.require_level(&context, okno_domain::level::STATE).await?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let (meta, world) = (backend.read_meta(), backend.query.world());
-    let (case, number) = backend.case_of_receipt(&context, &tries, message.receipt.as_ref()).await?;
-    let rating = backend.blocking_read(|| backend.query.snapshot()?.entity::<Mark>(case.id()))?;
+) -> Result<v1::CheckMarkResponse> {
+    call.require_level(okno_domain::level::STATE).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, world) = (call.read_meta(), call.query.world());
+    let (case, number) = call.case_of_receipt(&tries, message.receipt.as_ref()).await?;
+    let rating = call.blocking_read(|| call.query.snapshot()?.entity::<Mark>(case.id()))?;
     let rating = rating.map_or_else(|| Mark::empty(case.id()), |read| read.value);
     let (about, rules) = (about(&case)?, world.catalogue.rating_rules());
     rating.check(&about, rules).map_err(Failure::Refused)?;
@@ -199,28 +200,22 @@ async fn check_mark(
 }
 
 async fn give_mark(
-    (backend, tries): (Arc<NodeBackend>, ReceiptLimiters),
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
+    tries: ReceiptLimiters,
     message: v1::GiveMarkRequest,
-) -> Result<v1::GiveMarkResponse, Failure> {
+) -> Result<v1::GiveMarkResponse> {
     check_length("phone", &message.phone)?;
-    backend.read_barrier(&context, None).await?;
-    let (case, _) = backend.case_of_receipt(&context, &tries, message.receipt.as_ref()).await?;
+    call.read_barrier(None).await?;
+    let (case, _) = call.case_of_receipt(&tries, message.receipt.as_ref()).await?;
     let v1::QualityMarks { time, queue, staff, comfort, information } = message.marks.unwrap_or_default();
     let marks =
         [time, queue, staff, comfort, information].map(|rating| u8::try_from(rating).unwrap_or(u8::MAX));
     let command = Command::Give { about: about(&case)?, marks, phone: message.phone };
-    let (_, meta) = backend.command_to::<Mark>(&context, request, target(&case), command).await?;
+    let (_, meta) = call.command_to::<Mark>(target(&case), command).await?;
     Ok(v1::GiveMarkResponse { meta })
 }
 
-async fn bring_mark(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::BringMarkRequest,
-) -> Result<v1::BringMarkResponse, Failure> {
+async fn bring_mark(call: NodeWrite, message: v1::BringMarkRequest) -> Result<v1::BringMarkResponse> {
     check_length("phone", &message.phone)?;
     if message.answers.len() > QUESTIONS_MAX {
         return Err(Failure::field("answers", "не больше 16 ответов", "expected at most 16"));
@@ -228,36 +223,35 @@ async fn bring_mark(
     for (question, answer) in &message.answers {
         check_length("answers", question).and(check_length("answers", answer))?;
     }
-    backend.read_barrier(&context, None).await?;
-    let (case, _) = backend.case_to_rate(&message.number)?;
+    call.read_barrier(None).await?;
+    let (case, _) = call.case_to_rate(&message.number)?;
     // The rules name the connectors that rate any case by its number, so only a grant's limits apply.
     let covers = |grant: &Grant| grant.covers(&case.head().office, &case.head().service);
-    if !outside_rights(context.caller(), &backend.query.world().directory).is_none_or(covers) {
+    if !outside_rights(call.caller(), &call.query.world().directory).is_none_or(covers) {
         return Err(not_granted());
     }
     let command = Command::Bring { about: about(&case)?, answers: message.answers, phone: message.phone };
-    let (_, meta) = backend.command_to::<Mark>(&context, request, target(&case), command).await?;
+    let (_, meta) = call.command_to::<Mark>(target(&case), command).await?;
     Ok(v1::BringMarkResponse { meta })
 }
 
 async fn get_mark_summary(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::GetMarkSummaryRequest,
-) -> Result<v1::GetMarkSummaryResponse, Failure> {
+) -> Result<v1::GetMarkSummaryResponse> {
     let days = (date("from", &message.from)?, date("to", &message.to)?);
     if days.1 < days.0 || days.1 >= plus_days(days.0, DAYS_MAX) {
         let russian = "конец периода не раньше начала, и не больше 366 дней";
         return Err(Failure::field("to", russian, "expected 1 to 366 days"));
     }
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let world = backend.query.world();
-    let offices = offices_of(&context, &world.directory, &message.office)
-        .inspect_err(|failure| backend.record_denial(&context, failure.reason()))?;
-    let mut answer = v1::GetMarkSummaryResponse { meta: backend.read_meta(), ..Default::default() };
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let world = call.query.world();
+    let offices = offices_of(&call.context, &world.directory, &message.office)
+        .inspect_err(|failure| call.record_denial(failure.reason()))?;
+    let mut answer = v1::GetMarkSummaryResponse { meta: call.read_meta(), ..Default::default() };
     let (mut total, mut services) = (Tally::default(), BTreeMap::<String, Tally>::new());
-    backend.blocking_read(|| {
-        let snapshot = backend.query.snapshot()?;
+    call.blocking_read(|| {
+        let snapshot = call.query.snapshot()?;
         for office in offices {
             let mut own = Tally::default();
             snapshot.each_rating(&office.code, days, |listed| {
@@ -275,7 +269,7 @@ async fn get_mark_summary(
         }
         Ok(())
     })?;
-    let english = context.language == Language::English;
+    let english = call.context.language == Language::English;
     let name = |code: &str| world.catalogue.service(code).map_or("", |service| service.name.of(english));
     answer.services = services.iter().map(|(code, tally)| tally.to_proto(code, name(code))).collect();
     answer.total = Some(total.to_proto("", ""));
@@ -283,21 +277,19 @@ async fn get_mark_summary(
 }
 
 async fn load_mark_rules(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::LoadMarkRulesRequest,
-) -> Result<v1::LoadMarkRulesResponse, Failure> {
-    backend.read_barrier(&context, None).await?;
-    backend.expect_administrator(&context)?;
+) -> Result<v1::LoadMarkRulesResponse> {
+    call.read_barrier(None).await?;
+    call.expect_administrator()?;
     let rules = Rules::read(&message.text).map_err(Failure::Refused)?;
-    let warnings = backend.rating_warnings(&rules)?;
+    let warnings = call.rating_warnings(&rules)?;
     if message.dry_run {
         return Ok(v1::LoadMarkRulesResponse { meta: None, changed: false, warnings });
     }
     let target = EntityRef { kind: Kind::Catalogue, id: catalogue::ENTITY_ID.to_owned() };
     let command = catalogue::Command::LoadMarks(Arc::new(rules));
-    match backend.command_to::<Catalogue>(&context, request, target, command).await? {
+    match call.command_to::<Catalogue>(target, command).await? {
         (catalogue::Reply::Loaded { changed, .. }, meta) => {
             Ok(v1::LoadMarkRulesResponse { meta, changed: changed > 0, warnings })
         }
@@ -306,12 +298,11 @@ async fn load_mark_rules(
 }
 
 async fn get_mark_rules(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::GetMarkRulesRequest,
-) -> Result<v1::GetMarkRulesResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let (meta, world) = (backend.read_meta(), backend.query.world());
+) -> Result<v1::GetMarkRulesResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, world) = (call.read_meta(), call.query.world());
     let text = world.catalogue.rating_rules().map(|rules| rules.source.clone()).unwrap_or_default();
     Ok(v1::GetMarkRulesResponse { meta, text })
 }

@@ -4,12 +4,11 @@
 pub(crate) mod convert;
 
 use crate::{
-    backend::{Backend, WriteRequest},
-    failure::Failure,
+    backend::Backend,
+    call::{Call, NodeRead, NodeWrite},
+    failure::{Failure, Result},
     features::cases::{convert::summary, filter_from, people},
     lookup::case_ref,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     rpc::Routes,
     wire::required,
 };
@@ -21,7 +20,7 @@ use okno_domain::{
 };
 use okno_proto::v1::{self, case_filter::By};
 use okno_runtime::CaseFilter;
-use std::{cmp::Reverse, sync::Arc};
+use std::cmp::Reverse;
 
 /// The maximum number of cases that a search shows.
 const FOUND_MAX: usize = 20;
@@ -43,13 +42,13 @@ pub fn routes(routes: &mut Routes) {
 }
 
 /// Checks that the caller is an officer or head of some office.
-fn expect_clerk(backend: &Backend, context: &CallContext) -> Result<(), Failure> {
-    backend.expect_role(context, &[Role::Officer, Role::Head])?;
-    let world = backend.query.world();
-    if world.directory.person(&context.caller().id).is_none_or(|person| person.offices.is_empty()) {
+fn expect_clerk(call: &Call) -> Result<()> {
+    call.expect_role(&[Role::Officer, Role::Head])?;
+    let world = call.query.world();
+    if world.directory.person(&call.caller().id).is_none_or(|person| person.offices.is_empty()) {
         return Err(Failure::Refused(refuse(ACCESS_DENIED)));
     }
-    context.audit.access_granted();
+    call.context.audit.access_granted();
     Ok(())
 }
 
@@ -58,7 +57,7 @@ pub(crate) fn search(
     backend: &Backend,
     filter: &CaseFilter,
     before: Option<&[u8]>,
-) -> Result<(Vec<Case>, bool), Failure> {
+) -> Result<(Vec<Case>, bool)> {
     let offices = backend.query.world().directory.index_offices().into_iter();
     let filters: Vec<_> = match filter {
         CaseFilter::Name { name, .. } => {
@@ -92,11 +91,7 @@ pub(crate) fn search(
 }
 
 /// Returns the newest of an applicant's cases before a position, whether there are older ones, and whether the scan was cut.
-fn history(
-    backend: &Backend,
-    filter: &CaseFilter,
-    before: Option<&[u8]>,
-) -> Result<(Vec<Case>, bool, bool), Failure> {
+fn history(backend: &Backend, filter: &CaseFilter, before: Option<&[u8]>) -> Result<(Vec<Case>, bool, bool)> {
     backend.blocking_read(|| {
         let (snapshot, mut found, mut cursor) = (backend.query.snapshot()?, (Vec::new(), false), None);
         // The index is not ordered by time.
@@ -130,20 +125,16 @@ pub(crate) fn newest(mut cases: Vec<Case>, more: bool) -> (Vec<Case>, bool) {
     (cases, more)
 }
 
-async fn find_issuer(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::FindIssuerRequest,
-) -> Result<v1::FindIssuerResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    expect_clerk(&backend, &context)?;
+async fn find_issuer(call: NodeRead, message: v1::FindIssuerRequest) -> Result<v1::FindIssuerResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    expect_clerk(&call)?;
     let found =
         okno_application::typed::issuer_code(&message.code).and_then(|code| Some((issuer_key(&code)?, code)));
     let (key, code) =
         found.ok_or_else(|| Failure::field("code", "ожидается шесть цифр", "expected six digits"))?;
     let year = crate::wire::date_opt("issued_on", &message.issued_on)?.map(|day| day.year());
-    let page = backend
-        .blocking_read(|| backend.query.list_cases(&CaseFilter::Applicant(key), None, ISSUER_CASES_MAX))?;
+    let page =
+        call.blocking_read(|| call.query.list_cases(&CaseFilter::Applicant(key), None, ISSUER_CASES_MAX))?;
     let usable = page.cases.iter().map(|read| &read.value).filter(|case| {
         !case.is_blocked() && !case.is_annulled() && (case.head().due.is_some() || !case.is_external())
     });
@@ -153,25 +144,24 @@ async fn find_issuer(
         (distance, Reverse(all.iter().filter(|other| other.issued_by == one.issued_by).count()))
     });
     Ok(v1::FindIssuerResponse {
-        meta: backend.read_meta(),
+        meta: call.read_meta(),
         name: best.map(|one| one.issued_by.clone()).unwrap_or_default(),
     })
 }
 
 async fn search_region(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     mut message: v1::SearchRegionRequest,
-) -> Result<v1::SearchRegionResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    expect_clerk(&backend, &context)?;
-    let meta = backend.read_meta();
+) -> Result<v1::SearchRegionResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    expect_clerk(&call)?;
+    let meta = call.read_meta();
     let (mut imported, mut next_page_token) = (Vec::new(), String::new());
     match message.filter.as_mut().and_then(|filter| filter.by.as_mut()) {
         // The conversion requires an office, which the search replaces.
         Some(By::Name(by) | By::Phone(by)) => "all".clone_into(&mut by.office),
         Some(By::Number(text)) => {
-            imported = backend.blocking_read(|| backend.query.snapshot()?.cases_by_old_number(text))?;
+            imported = call.blocking_read(|| call.query.snapshot()?.cases_by_old_number(text))?;
         }
         Some(By::Applicant(_)) => {}
         _ => {
@@ -181,24 +171,24 @@ async fn search_region(
     }
     let (found, more) = match filter_from(message.filter.as_ref()) {
         Ok((filter, _)) => {
-            let filter = backend.resolve_applicant_filter(filter, message.filter.as_ref())?;
-            context.audit.note_search(backend.filter_hashes(&filter));
+            let filter = call.resolve_applicant_filter(filter, message.filter.as_ref())?;
+            call.context.audit.note_search(call.filter_hashes(&filter));
             let key = if let CaseFilter::Applicant(key) = &filter {
                 key.to_vec()
             } else {
                 format!("{filter:?}").into_bytes()
             };
-            let page = backend.page(&context, 0, (1, 1), &key, &message.page_token)?;
-            let (cases, more) = search(&backend, &filter, page.after.as_deref())?;
+            let page = call.page(0, (1, 1), &key, &message.page_token)?;
+            let (cases, more) = search(&call, &filter, page.after.as_deref())?;
             if let Some(last) = cases.last().filter(|_| more) {
-                next_page_token = backend.next_page(&context, &key, &position(last));
+                next_page_token = call.next_page(&key, &position(last));
             }
             (cases, more)
         }
         Err(failure) if imported.is_empty() => return Err(failure),
         Err(_) => Default::default(),
     };
-    backend.record_read(&context, "search in all offices")?;
+    call.record_read("search in all offices")?;
     let (cases, truncated) = newest([found, imported].concat(), more);
     Ok(v1::SearchRegionResponse {
         meta,
@@ -209,30 +199,26 @@ async fn search_region(
 }
 
 async fn get_region_case(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::GetRegionCaseRequest,
-) -> Result<v1::GetRegionCaseResponse, Failure> {
+) -> Result<v1::GetRegionCaseResponse> {
     let id = case_ref(&message.case_id)?.id;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    expect_clerk(&backend, &context)?;
-    let meta = backend.read_meta();
-    backend.record_read(&context, &id)?;
-    let case = backend.stored_case(&id)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    expect_clerk(&call)?;
+    let meta = call.read_meta();
+    call.record_read(&id)?;
+    let case = call.stored_case(&id)?;
     case.restrictions().expect_unblocked().map_err(Failure::Refused)?;
     let applicants = case.applicants().map(people::applicant).collect();
     Ok(v1::GetRegionCaseResponse { meta, case: Some(summary(&case)), applicants })
 }
 
 async fn choose_issuing_office(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::ChooseIssuingOfficeRequest,
-) -> Result<v1::ChooseIssuingOfficeResponse, Failure> {
+) -> Result<v1::ChooseIssuingOfficeResponse> {
     let target = case_ref(&message.case_id)?;
-    let office = backend.resolve_office(&typed::code(required("office", &message.office)?));
-    let (_, meta) =
-        backend.command_to::<Case>(&context, request, target, Command::ChooseIssuer { office }).await?;
+    let office = call.resolve_office(&typed::code(required("office", &message.office)?));
+    let (_, meta) = call.command_to::<Case>(target, Command::ChooseIssuer { office }).await?;
     Ok(v1::ChooseIssuingOfficeResponse { meta })
 }

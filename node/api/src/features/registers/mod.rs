@@ -5,10 +5,9 @@ pub(crate) mod convert;
 
 use crate::{
     access::grants::{Visibility, is_outside},
-    backend::{Backend, WriteRequest},
-    failure::Failure,
-    middleware::CallContext,
-    node_backend::NodeBackend,
+    backend::Backend,
+    call::{Call, NodeRead, NodeWrite},
+    failure::{Failure, Result},
     paging::{cursor_bytes, cursor_from},
     rpc::Routes,
     wire::{actor, required, timestamp},
@@ -85,16 +84,29 @@ struct RegisterPage {
 }
 
 impl Backend {
+    /// Resolves a user-typed register code. With `public_only`, the error does not reveal that other
+    /// registers exist.
+    fn register(&self, code: &str, public_only: bool) -> Result<Definition> {
+        required("register", code)?;
+        let world = self.query.world();
+        let known = || world.catalogue.registers().filter(|register| register.public || !public_only);
+        let codes = || known().map(|register| register.code.as_str());
+        let meant = typed::resolve(code, codes());
+        let found = known().find(|register| Some(register.code.as_str()) == meant).cloned();
+        found.ok_or_else(|| Failure::Refused(with_known(refuse(REGISTER_UNKNOWN), "register", code, codes())))
+    }
+}
+
+impl Call {
     /// Waits briefly for a new entity to receive its number by message, and advances the resume token in
     /// `meta` past that commit. Returns `None` on timeout. The entity's creation is committed regardless.
     pub(crate) async fn wait_for_number<E: Registered>(
         &self,
-        context: &CallContext,
         id: &str,
         meta: &mut Option<v1::WriteMeta>,
         has_number: fn(&E) -> bool,
     ) -> Option<E> {
-        let until = (Instant::now() + NUMBER_WAIT_MAX + RESPONSE_MARGIN).min(context.deadline);
+        let until = (Instant::now() + NUMBER_WAIT_MAX + RESPONSE_MARGIN).min(self.context.deadline);
         loop {
             let read = self.query.snapshot().and_then(|snapshot| snapshot.entity::<E>(id)).ok()?;
             if let Some(read) = read.filter(|read| has_number(&read.value)) {
@@ -110,26 +122,9 @@ impl Backend {
         }
     }
 
-    /// Resolves a user-typed register code. With `public_only`, the error does not reveal that other
-    /// registers exist.
-    fn register(&self, code: &str, public_only: bool) -> Result<Definition, Failure> {
-        required("register", code)?;
-        let world = self.query.world();
-        let known = || world.catalogue.registers().filter(|register| register.public || !public_only);
-        let codes = || known().map(|register| register.code.as_str());
-        let meant = typed::resolve(code, codes());
-        let found = known().find(|register| Some(register.code.as_str()) == meant).cloned();
-        found.ok_or_else(|| Failure::Refused(with_known(refuse(REGISTER_UNKNOWN), "register", code, codes())))
-    }
-
     /// Finds the entity of a register entry by its register and number.
-    async fn resolve_entry(
-        &self,
-        context: &CallContext,
-        register: &str,
-        number: u64,
-    ) -> Result<EntityRef, Failure> {
-        self.read_barrier(context, None).await?;
+    async fn resolve_entry(&self, register: &str, number: u64) -> Result<EntityRef> {
+        self.read_barrier(None).await?;
         let code = self.register(register, false)?.code;
         let found = self.blocking_read(|| self.query.snapshot()?.register_entry(&code, number))?;
         found.map(|(id, _)| EntityRef { kind: Kind::Entry, id }).ok_or_else(|| entry_unknown(number))
@@ -137,23 +132,22 @@ impl Backend {
 
     fn entries(
         &self,
-        context: &CallContext,
         reader: &Reader<'_>,
         (register, search): (&str, &str),
         (page_size, page_token): (u32, &str),
-    ) -> Result<RegisterPage, Failure> {
+    ) -> Result<RegisterPage> {
         let definition = self.register(register, matches!(reader, Reader::Public))?;
         let code = &definition.code;
         if matches!(reader, Reader::Staff(_)) {
             // The reader's scope filters the entries below.
-            context.audit.access_granted();
+            self.context.audit.access_granted();
             // The search text is recorded only by its hashes, because it may be a name.
-            context.audit.note_search(self.search_hashes(search));
-            self.record_read(context, &format!("list register={code}"))?;
+            self.context.audit.note_search(self.search_hashes(search));
+            self.record_read(&format!("list register={code}"))?;
         }
         let terms = Asked::parse(search);
         let filter = format!("{code} {search}");
-        let page = self.page(context, page_size, PAGE, filter.as_bytes(), page_token)?;
+        let page = self.page(page_size, PAGE, filter.as_bytes(), page_token)?;
         let after = page.after.as_deref().map(cursor_from).transpose()?;
         let number =
             search.trim().strip_prefix(['№', '#']).and_then(|number| number.trim().parse::<u64>().ok());
@@ -180,7 +174,7 @@ impl Backend {
             Reader::Public => convert::public_entry(entry, reader.values(&definition, entry)),
             Reader::Staff(_) => convert::entry(entry),
         };
-        let next = next.map(|next| self.next_page(context, filter.as_bytes(), &cursor_bytes(&next)));
+        let next = next.map(|next| self.next_page(filter.as_bytes(), &cursor_bytes(&next)));
         Ok(RegisterPage {
             meta,
             register: Some(register),
@@ -234,30 +228,24 @@ pub fn routes(routes: &mut Routes) {
         .unary(list_public_entries);
 }
 
-async fn put_register(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::PutRegisterRequest,
-) -> Result<v1::PutRegisterResponse, Failure> {
+async fn put_register(call: NodeWrite, message: v1::PutRegisterRequest) -> Result<v1::PutRegisterResponse> {
     let definition = convert::definition_from(message.register.unwrap_or_default())?;
     let target = EntityRef { kind: Kind::Catalogue, id: catalogue::ENTITY_ID.to_owned() };
     let command = catalogue::Command::PutRegister(Arc::new(definition));
-    let (_, meta) = backend.command_to::<Catalogue>(&context, request, target, command).await?;
+    let (_, meta) = call.command_to::<Catalogue>(target, command).await?;
     Ok(v1::PutRegisterResponse { meta })
 }
 
 async fn list_registers(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::ListRegistersRequest,
-) -> Result<v1::ListRegistersResponse, Failure> {
+) -> Result<v1::ListRegistersResponse> {
     use okno_infra::identity::Kind::{Admin, Auditor, Connector, Operator};
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let staff = matches!(context.caller().kind, Operator | Connector | Auditor | Admin);
-    let (meta, world) = (backend.read_meta(), backend.query.world());
-    let registers = backend.blocking_read(|| {
-        let snapshot = backend.query.snapshot()?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let staff = matches!(call.caller().kind, Operator | Connector | Auditor | Admin);
+    let (meta, world) = (call.read_meta(), call.query.world());
+    let registers = call.blocking_read(|| {
+        let snapshot = call.query.snapshot()?;
         let visible = world.catalogue.registers().filter(|register| staff || register.public);
         visible.map(|register| register_with_count(&snapshot, register)).collect()
     })?;
@@ -265,63 +253,55 @@ async fn list_registers(
 }
 
 async fn add_register_entry(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::AddRegisterEntryRequest,
-) -> Result<v1::AddRegisterEntryResponse, Failure> {
-    backend.require_level(&context, level::DOCUMENTS).await?;
-    if backend.register(&message.register, false).is_err() {
+) -> Result<v1::AddRegisterEntryResponse> {
+    call.require_level(level::DOCUMENTS).await?;
+    if call.register(&message.register, false).is_err() {
         // Catch up before refusing, because this node may lag.
-        backend.read_barrier(&context, None).await?;
+        call.read_barrier(None).await?;
     }
-    let code = backend.register(&message.register, false)?.code;
+    let code = call.register(&message.register, false)?.code;
     // The id is derived from the request, like a case's id, so a retry creates the same entry.
-    let id = entry_id(&code, &ids::case_id(&request.principal, request.request_id));
+    let id = entry_id(&code, &ids::case_id(&call.request.principal, call.request.request_id));
     let target = EntityRef { kind: Kind::Entry, id: id.clone() };
-    let command = Command::Add { office: backend.resolve_office(&message.office), values: message.values };
-    let ((), mut meta) = backend.command_to::<Entry>(&context, request, target, command).await?;
-    let entry =
-        backend.wait_for_number::<Entry>(&context, &id, &mut meta, |entry| entry.head().number != 0).await;
+    let command = Command::Add { office: call.resolve_office(&message.office), values: message.values };
+    let ((), mut meta) = call.command_to::<Entry>(target, command).await?;
+    let entry = call.wait_for_number::<Entry>(&id, &mut meta, |entry| entry.head().number != 0).await;
     Ok(v1::AddRegisterEntryResponse { meta, number: entry.map_or(0, |entry| entry.head().number) })
 }
 
 async fn correct_register_entry(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::CorrectRegisterEntryRequest,
-) -> Result<v1::CorrectRegisterEntryResponse, Failure> {
-    let target = backend.resolve_entry(&context, &message.register, message.number).await?;
+) -> Result<v1::CorrectRegisterEntryResponse> {
+    let target = call.resolve_entry(&message.register, message.number).await?;
     let v1::CorrectRegisterEntryRequest { values, reason, revision, .. } = message;
     let command = Command::Correct { values, reason, revision };
-    let ((), meta) = backend.command_to::<Entry>(&context, request, target, command).await?;
+    let ((), meta) = call.command_to::<Entry>(target, command).await?;
     Ok(v1::CorrectRegisterEntryResponse { meta })
 }
 
 async fn strike_register_entry(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::StrikeRegisterEntryRequest,
-) -> Result<v1::StrikeRegisterEntryResponse, Failure> {
-    let target = backend.resolve_entry(&context, &message.register, message.number).await?;
+) -> Result<v1::StrikeRegisterEntryResponse> {
+    let target = call.resolve_entry(&message.register, message.number).await?;
     let command = Command::Strike { reason: message.reason };
-    let ((), meta) = backend.command_to::<Entry>(&context, request, target, command).await?;
+    let ((), meta) = call.command_to::<Entry>(target, command).await?;
     Ok(v1::StrikeRegisterEntryResponse { meta })
 }
 
 async fn get_register_entry(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::GetRegisterEntryRequest,
-) -> Result<v1::GetRegisterEntryResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let scope = backend.scope(&context)?;
-    let definition = backend.register(&message.register, false)?;
-    let meta = backend.read_meta();
-    let found = backend.blocking_read(|| {
-        let snapshot = backend.query.snapshot()?;
+) -> Result<v1::GetRegisterEntryResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let scope = call.scope()?;
+    let definition = call.register(&message.register, false)?;
+    let meta = call.read_meta();
+    let found = call.blocking_read(|| {
+        let snapshot = call.query.snapshot()?;
         let Some((id, entry)) = snapshot.register_entry(&definition.code, message.number)? else {
             return Ok(None);
         };
@@ -334,17 +314,16 @@ async fn get_register_entry(
     let content = &entry.head().content;
     // An entry without a case is open to all staff.
     if content.case.is_empty()
-        || backend.visibility(context.caller(), &content.case, scope.covers(&content.office))
-            == Visibility::Shown
+        || call.visibility(call.caller(), &content.case, scope.covers(&content.office)) == Visibility::Shown
     {
-        context.audit.access_granted();
-    } else if is_outside(context.caller()) {
-        backend.record_denial(&context, REGISTER_ENTRY_UNKNOWN.code);
+        call.context.audit.access_granted();
+    } else if is_outside(call.caller()) {
+        call.record_denial(REGISTER_ENTRY_UNKNOWN.code);
         return Err(entry_unknown(message.number));
     } else {
-        backend.check_scope(&context, &scope, &content.office)?;
+        call.check_scope(&scope, &content.office)?;
     }
-    backend.record_read(&context, &format!("register={} entry={}", definition.code, message.number))?;
+    call.record_read(&format!("register={} entry={}", definition.code, message.number))?;
     let changes =
         history.iter().flat_map(|commit| commit.events.iter().filter_map(move |event| change(commit, event)));
     Ok(v1::GetRegisterEntryResponse {
@@ -356,33 +335,30 @@ async fn get_register_entry(
 }
 
 async fn list_register_entries(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::ListRegisterEntriesRequest,
-) -> Result<v1::ListRegisterEntriesResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let scope = backend.scope(&context)?;
+) -> Result<v1::ListRegisterEntriesResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let scope = call.scope()?;
     let may_read = |case: &str, office: &str| {
-        backend.visibility(context.caller(), case, scope.covers(office)) == Visibility::Shown
+        call.visibility(call.caller(), case, scope.covers(office)) == Visibility::Shown
     };
     let reader = Reader::Staff(&may_read);
     let (what, page) = ((&*message.register, &*message.search), (message.page_size, &*message.page_token));
-    let RegisterPage { meta, register, entries, next_page_token } =
-        backend.entries(&context, &reader, what, page)?;
+    let RegisterPage { meta, register, entries, next_page_token } = call.entries(&reader, what, page)?;
     Ok(v1::ListRegisterEntriesResponse { meta, register, entries, next_page_token })
 }
 
 async fn list_public_entries(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::ListPublicEntriesRequest,
-) -> Result<v1::ListPublicEntriesResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
+) -> Result<v1::ListPublicEntriesResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
     let Ok(Ok(_turn)) = tokio::time::timeout(PUBLIC_WAIT_MAX, PUBLIC_READS.acquire()).await else {
         return Err(Failure::exhausted("OVERLOADED", "too many read public registers at once"));
     };
     let (what, page) = ((&*message.register, &*message.search), (message.page_size, &*message.page_token));
     let RegisterPage { meta, register, entries, next_page_token } =
-        backend.entries(&context, &Reader::Public, what, page)?;
+        call.entries(&Reader::Public, what, page)?;
     Ok(v1::ListPublicEntriesResponse { meta, register, entries, next_page_token })
 }

@@ -2,15 +2,12 @@
 //! and exporting it.
 
 use super::{facts::Journal, position, query};
-use crate::{failure::Failure, middleware::CallContext, node_backend::NodeBackend};
+use crate::{call::NodeRead, failure::Result};
 use okno_cluster::api::Proposer;
 use okno_domain::time::{DAY_MS, local_hour_ms};
 use okno_proto::v1;
 use okno_reports::{export, extract::Extractor};
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 /// The time that one call may spend reading. It is well within a caller's deadline.
 const READ_BUDGET: Duration = Duration::from_secs(2);
@@ -19,19 +16,14 @@ const FACTS_MAX: usize = 100_000;
 /// The size in bytes at which a page of exported lines ends.
 const BYTES_MAX: usize = 1024 * 1024;
 
-pub async fn check(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::CheckFiguresRequest,
-) -> Result<v1::CheckFiguresResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let period = query::period(&message.from, &message.to, &backend.query.world().directory)?;
-    let filter = format!("{} {} {}", backend.node_id, message.from, message.to).into_bytes();
-    let checked =
-        position(backend.page(&context, 0, (1, 1), &filter, &message.page_token)?.after.as_deref())?;
-    let view = backend.reports.view(backend.cluster.applied_index()).await?;
-    let (reader, end) = (backend.cluster.state(), view.index());
-    let compared = backend.reports.run(move || {
+pub async fn check(call: NodeRead, message: v1::CheckFiguresRequest) -> Result<v1::CheckFiguresResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let period = query::period(&message.from, &message.to, &call.query.world().directory)?;
+    let filter = format!("{} {} {}", call.node_id, message.from, message.to).into_bytes();
+    let checked = position(call.page(0, (1, 1), &filter, &message.page_token)?.after.as_deref())?;
+    let view = call.node.reports.view(call.node.cluster.applied_index()).await?;
+    let (reader, end) = (call.node.cluster.state(), view.index());
+    let compared = call.node.reports.run(move || {
         let journal = Journal::of(&reader)?;
         // A fact is never recorded before its day, but may be recorded long after it. So read from the
         // period's start to the journal's end.
@@ -68,9 +60,9 @@ pub async fn check(
         only_kept: one.only_stored,
         only_in_journal: one.only_derived,
     });
-    let next = (through < end).then(|| backend.next_page(&context, &filter, &through.to_be_bytes()));
+    let next = (through < end).then(|| call.next_page(&filter, &through.to_be_bytes()));
     Ok(v1::CheckFiguresResponse {
-        meta: backend.read_meta_at(through),
+        meta: call.read_meta_at(through),
         entries,
         facts,
         differences: differences.collect(),
@@ -79,14 +71,13 @@ pub async fn check(
 }
 
 pub async fn lines(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::ListJournalLinesRequest,
-) -> Result<v1::ListJournalLinesResponse, Failure> {
-    let after = position(backend.page(&context, 0, (1, 1), &[], &message.page_token)?.after.as_deref())?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let reader = backend.cluster.state();
-    let read = backend.reports.run(move || {
+) -> Result<v1::ListJournalLinesResponse> {
+    let after = position(call.page(0, (1, 1), &[], &message.page_token)?.after.as_deref())?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let reader = call.node.cluster.state();
+    let read = call.node.reports.run(move || {
         let (journal, began) = (Journal::of(&reader)?, Instant::now());
         let (mut through, mut lines, mut bytes) = (after.unwrap_or(0), Vec::new(), 0);
         while through < journal.0.applied_index && began.elapsed() < READ_BUDGET && bytes < BYTES_MAX {
@@ -102,9 +93,9 @@ pub async fn lines(
         Ok((lines, through, journal.0.applied_index))
     });
     let (lines, through, end) = read.await?;
-    let next = (through < end).then(|| backend.next_page(&context, &[], &through.to_be_bytes()));
+    let next = (through < end).then(|| call.next_page(&[], &through.to_be_bytes()));
     Ok(v1::ListJournalLinesResponse {
-        meta: backend.read_meta_at(through),
+        meta: call.read_meta_at(through),
         lines,
         next_page_token: next.unwrap_or_default(),
     })

@@ -10,8 +10,8 @@ pub(crate) mod settings;
 pub use crate::sessions::now_ms;
 use crate::{
     access::scope::Scope,
-    failure::{Failure, Language},
-    middleware::CallContext,
+    call::{NodeCall, NodeRead},
+    failure::{Failure, Language, Result},
     node_backend::NodeBackend,
     rpc::Routes,
 };
@@ -44,7 +44,7 @@ fn labels(language: Language, world: &World) -> Labeler<'_> {
 }
 
 /// Decodes a page position that consists of a single number.
-fn position(after: Option<&[u8]>) -> Result<Option<u64>, Failure> {
+fn position(after: Option<&[u8]>) -> Result<Option<u64>> {
     after
         .map(|bytes| bytes.try_into().map(u64::from_be_bytes).map_err(|_| Failure::page_token_stale()))
         .transpose()
@@ -52,44 +52,38 @@ fn position(after: Option<&[u8]>) -> Result<Option<u64>, Failure> {
 
 impl NodeBackend {
     /// Returns the region's report settings (reports, plans, schedules and partners) as applied on this node.
-    pub fn reporting(&self) -> Result<Arc<Reporting>, Failure> {
+    pub fn reporting(&self) -> Result<Arc<Reporting>> {
         let read = self.blocking_read(|| self.query.snapshot()?.entity::<Reporting>(ENTITY_ID))?;
         Ok(Arc::new(read.map(|read| read.value).unwrap_or_default()))
     }
+}
 
-    /// Waits for the read barrier. Returns the offices and authorities whose facts the caller may see, and
-    /// the region's report settings.
-    async fn report_visibility(
-        &self,
-        context: &CallContext,
-        read: Option<&v1::ReadOptions>,
-    ) -> Result<(Visibility, Arc<Reporting>), Failure> {
-        self.read_barrier(context, read).await?;
-        let (caller, reporting) = (context.caller(), self.reporting()?);
+impl NodeCall {
+    /// Returns the offices and authorities whose facts the caller may see, and the region's report settings.
+    fn report_visibility(&self) -> Result<(Visibility, Arc<Reporting>)> {
+        let (caller, reporting) = (self.caller(), self.node.reporting()?);
         let mut sight = visibility(caller.kind, &caller.id, &self.query.world().directory, &reporting);
         if let Ok(Visibility::Some { offices, .. }) = &mut sight {
-            offices.retain(|office| context.reaches(office));
+            offices.retain(|office| self.context.reaches(office));
         }
-        Ok((sight.inspect_err(|denied| self.record_denial(context, denied.reason()))?, reporting))
+        Ok((sight.inspect_err(|denied| self.record_denial(denied.reason()))?, reporting))
     }
 
     /// Resolves a report query and runs `work` on it, off the request threads. The period is validated first,
     /// so an overlong one does not occupy a slot.
     async fn report<T: Send + 'static>(
         &self,
-        context: &CallContext,
-        read: Option<&v1::ReadOptions>,
         query: Option<v1::ReportQuery>,
-        work: impl FnOnce(&ResolvedQuery, &View, Labeler<'_>) -> Result<T, Failure> + Send + 'static,
-    ) -> Result<(T, Option<v1::ReadMeta>), Failure> {
+        work: impl FnOnce(&ResolvedQuery, &View, Labeler<'_>) -> Result<T> + Send + 'static,
+    ) -> Result<(T, Option<v1::ReadMeta>)> {
         let query = query.unwrap_or_default();
-        let (visibility, reporting) = self.report_visibility(context, read).await?;
-        let (world, language) = (self.query.world(), context.language);
+        let (visibility, reporting) = self.report_visibility()?;
+        let (world, language) = (self.query.world(), self.context.language);
         let period = query::period(&query.from, &query.to, &world.directory)?;
-        let view = self.reports.view(self.cluster.applied_index()).await?;
+        let view = self.node.reports.view(self.node.cluster.applied_index()).await?;
         let meta = self.read_meta_at(view.index());
-        let caller = context.caller().clone();
-        let result = self.reports.run(move || {
+        let caller = self.caller().clone();
+        let result = self.node.reports.run(move || {
             let resolved = ResolvedQuery::new(query, period, &reporting, &world, visibility, Some(&view))?;
             query::expect_ratings_visible(
                 caller.kind,
@@ -118,32 +112,26 @@ pub fn routes(routes: &mut Routes) {
         .unary(settings::list);
 }
 
-async fn list_reports(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::ListReportsRequest,
-) -> Result<v1::ListReportsResponse, Failure> {
-    let (visibility, reporting) = backend.report_visibility(&context, message.read.as_ref()).await?;
+async fn list_reports(call: NodeRead, message: v1::ListReportsRequest) -> Result<v1::ListReportsResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (visibility, reporting) = call.report_visibility()?;
     let info =
-        |report: &Definition| convert::info(report, &visibility, context.language == Language::English);
-    let (caller, world) = (context.caller(), backend.query.world());
+        |report: &Definition| convert::info(report, &visibility, call.context.language == Language::English);
+    let (caller, world) = (call.caller(), call.query.world());
     let open = |report: &Definition| {
         query::expect_ratings_visible(caller.kind, &caller.id, report, None, &world.directory).is_ok()
     };
-    let reports = backend.blocking_read(|| {
+    let reports = call.blocking_read(|| {
         let own = reporting.settings(SettingKind::Report).filter_map(|one| Definition::parse(&one.text).ok());
         let shipped = definition::shipped().iter().map(|(report, _)| report.clone());
         Ok(shipped.chain(own).filter(open).map(|report| info(&report)).collect())
     })?;
-    Ok(v1::ListReportsResponse { meta: backend.read_meta(), reports })
+    Ok(v1::ListReportsResponse { meta: call.read_meta(), reports })
 }
 
-async fn get_report(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::GetReportRequest,
-) -> Result<v1::GetReportResponse, Failure> {
-    let report = backend.report(&context, message.read.as_ref(), message.query, |resolved, view, labels| {
+async fn get_report(call: NodeRead, message: v1::GetReportRequest) -> Result<v1::GetReportResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let report = call.report(message.query, |resolved, view, labels| {
         let question = resolved.question();
         Ok(convert::report(&question, &question.compute(view)?, labels))
     });
@@ -152,18 +140,18 @@ async fn get_report(
 }
 
 async fn list_report_facts(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     mut message: v1::ListReportFactsRequest,
-) -> Result<v1::ListReportFactsResponse, Failure> {
+) -> Result<v1::ListReportFactsResponse> {
     let (read, token) = (message.read.take(), std::mem::take(&mut message.page_token));
     let size = std::mem::take(&mut message.page_size);
     let filter = message.encode_to_vec();
-    let page = backend.page(&context, size, PAGE, &filter, &token)?;
+    let page = call.page(size, PAGE, &filter, &token)?;
     let skip = position(page.after.as_deref())?.unwrap_or(0);
     let v1::ListReportFactsRequest { query, column, keys, .. } = message;
-    let (reader, caller) = (backend.query.clone(), context.caller().clone());
-    let opened = backend.report(&context, read.as_ref(), query, move |resolved, view, labels| {
+    let call = call.read_barrier(read.as_ref()).await?;
+    let (reader, caller) = (call.query.clone(), call.caller().clone());
+    let opened = call.report(query, move |resolved, view, labels| {
         // A receipt's code can be derived from the case id, so ids go only to callers who may read the case
         // anyway.
         let with_ids = caller.kind != Kind::Partner;
@@ -190,7 +178,7 @@ async fn list_report_facts(
     });
     let ((facts, total, column), meta) = opened.await?;
     let next = Some(skip + facts.len() as u64).filter(|next| *next < total);
-    let next = next.map(|next| backend.next_page(&context, &filter, &next.to_be_bytes()));
+    let next = next.map(|next| call.next_page(&filter, &next.to_be_bytes()));
     Ok(v1::ListReportFactsResponse {
         meta,
         facts,
@@ -201,10 +189,9 @@ async fn list_report_facts(
 }
 
 async fn get_report_file(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::GetReportFileRequest,
-) -> Result<v1::GetReportFileResponse, Failure> {
+) -> Result<v1::GetReportFileResponse> {
     let format = match v1::ReportFormat::try_from(message.format) {
         Ok(v1::ReportFormat::Unspecified | v1::ReportFormat::Xlsx) => Format::Xlsx,
         Ok(v1::ReportFormat::Csv) => Format::Csv,
@@ -213,11 +200,11 @@ async fn get_report_file(
             return Err(Failure::field("format", "такого формата нет", "there is no such format"));
         }
     };
-    let file =
-        backend.report(&context, message.read.as_ref(), message.query, move |resolved, view, labels| {
-            let question = resolved.question();
-            Ok(files::write(format, &question, &question.compute(view)?, labels)?)
-        });
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let file = call.report(message.query, move |resolved, view, labels| {
+        let question = resolved.question();
+        Ok(files::write(format, &question, &question.compute(view)?, labels)?)
+    });
     let (file, meta) = file.await?;
     let media_type = file.media_type.to_owned();
     Ok(v1::GetReportFileResponse { meta, name: file.name, media_type, content: file.content.into() })

@@ -3,10 +3,9 @@
 
 use super::{ResolvedQuery, now_ms};
 use crate::{
-    backend::{Backend, WriteRequest},
-    failure::Failure,
-    middleware::CallContext,
-    node_backend::NodeBackend,
+    backend::WriteRequest,
+    call::{Call, NodeCall, NodeRead},
+    failure::{Failure, Result},
     wire::timestamp,
 };
 use okno_domain::{
@@ -22,7 +21,7 @@ use okno_reports::{Definition, Visibility, definition, plan, schedule::Schedule,
 use okno_runtime::world::World;
 use std::sync::Arc;
 
-fn sort(kind: i32) -> Result<SettingKind, Failure> {
+fn sort(kind: i32) -> Result<SettingKind> {
     match v1::ReportSettingKind::try_from(kind) {
         Ok(v1::ReportSettingKind::Report) => Ok(SettingKind::Report),
         Ok(v1::ReportSettingKind::Plan) => Ok(SettingKind::Plan),
@@ -37,14 +36,14 @@ fn sort(kind: i32) -> Result<SettingKind, Failure> {
 }
 
 /// Fails if the caller is an operator without one of these roles. Other kinds of callers pass.
-fn expect_role(backend: &Backend, context: &CallContext, roles: &[Role]) -> Result<(), Failure> {
-    let (caller, world) = (context.caller(), backend.query.world());
+fn expect_role(call: &Call, roles: &[Role]) -> Result<()> {
+    let (caller, world) = (call.caller(), call.query.world());
     if caller.kind != Kind::Operator
         || world.directory.person(&caller.id).is_some_and(|one| roles.contains(&one.role))
     {
         return Ok(());
     }
-    backend.record_denial(context, "ACCESS_DENIED");
+    call.record_denial("ACCESS_DENIED");
     let (russian, english) = ("Отчёты настраивает администратор", "reports are set up by administrators");
     Err(Failure::refused(RefusalClass::PermissionDenied, "ACCESS_DENIED", russian, english))
 }
@@ -55,7 +54,7 @@ fn validate(
     text: &mut String,
     reporting: &Reporting,
     world: &Arc<World>,
-) -> Result<String, Failure> {
+) -> Result<String> {
     let refused = Failure::Refused;
     // A plan with names, titles and totals is much longer than its stored form, which is checked below.
     if sort != SettingKind::Plan {
@@ -102,17 +101,16 @@ fn validate(
 }
 
 pub async fn put(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeCall,
     mut message: v1::PutReportSettingRequest,
-) -> Result<v1::PutReportSettingResponse, Failure> {
+) -> Result<v1::PutReportSettingResponse> {
     let meta = message.meta.take();
-    let (request, sort) = (WriteRequest::of(&context, meta, &message)?, sort(message.kind)?);
+    let (request, sort) = (WriteRequest::of(&call.context, meta, &message)?, sort(message.kind)?);
     // Catch up first, because validation reads this node's state, which may lag.
-    backend.read_barrier(&context, None).await?;
-    expect_role(&backend, &context, &[Role::Administrator])?;
+    call.read_barrier(None).await?;
+    expect_role(&call, &[Role::Administrator])?;
     let v1::PutReportSettingRequest { mut code, mut text, dry_run, .. } = message;
-    let (reporting, world) = (backend.reporting()?, backend.query.world());
+    let (reporting, world) = (call.node.reporting()?, call.query.world());
     if text.is_empty() {
         crate::wire::required("code", &code)?;
         let mut schedules =
@@ -142,7 +140,7 @@ pub async fn put(
         return Ok(v1::PutReportSettingResponse { meta: None, code });
     }
     let command = Command::Put { sort, code: code.clone(), text };
-    let ((), meta) = backend.command_to::<Reporting>(&context, request, Reporting::entity(), command).await?;
+    let ((), meta) = call.with_request(request).command_to::<Reporting>(Reporting::entity(), command).await?;
     Ok(v1::PutReportSettingResponse { meta, code })
 }
 
@@ -156,14 +154,13 @@ fn delivery_status(letter: &Email) -> String {
 }
 
 pub async fn list(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeRead,
     message: v1::ListReportSettingsRequest,
-) -> Result<v1::ListReportSettingsResponse, Failure> {
+) -> Result<v1::ListReportSettingsResponse> {
     let (kind, sort) = (message.kind, sort(message.kind)?);
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    expect_role(&backend, &context, &[Role::Administrator, Role::Auditor])?;
-    let (meta, reporting) = (backend.read_meta(), backend.reporting()?);
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    expect_role(&call, &[Role::Administrator, Role::Auditor])?;
+    let (meta, reporting) = (call.read_meta(), call.node.reporting()?);
     let setting = |code: &str, text: &str| v1::ReportSetting {
         kind,
         code: code.into(),

@@ -10,8 +10,9 @@ mod official;
 pub(crate) mod payment;
 
 use crate::{
-    backend::{Backend, WriteRequest, unexpected_reply},
-    failure::{Failure, Language},
+    backend::{Backend, unexpected_reply},
+    call::{ReadCall, WriteCall},
+    failure::{Failure, Language, Result},
     lookup::{body_expired, case_ref},
     middleware::CallContext,
     rpc::Routes,
@@ -32,7 +33,7 @@ use okno_domain::{
 };
 use okno_proto::v1;
 use serde_json::{Map, Value, json};
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
 
 fn english(context: &CallContext) -> bool {
     context.language != Language::Russian
@@ -75,7 +76,7 @@ fn unsigned(body: &[u8]) -> Option<Vec<u8>> {
 impl Backend {
     /// Returns the fields of a sent request, without an officer's signature. Returns `None` if the body is no
     /// longer stored.
-    fn sent_fields(&self, exchange: &Exchange) -> Result<Option<kinds::Request>, Failure> {
+    fn sent_fields(&self, exchange: &Exchange) -> Result<Option<kinds::Request>> {
         Ok(self.body_bytes(&exchange.body)?.and_then(|body| kinds::Request::of(&unsigned(&body)?)))
     }
 
@@ -87,7 +88,7 @@ impl Backend {
         case: &Case,
         (kind, fields): (&DataKind, &kinds::Request),
         bytes: Option<&[u8]>,
-    ) -> Result<(), Failure> {
+    ) -> Result<()> {
         let hash = bytes.map(sha256);
         for one in case.desk_requests().filter(|one| one.kind == kind.code && Some(one.body.sha256) != hash) {
             let open =
@@ -110,7 +111,7 @@ impl Backend {
         &self,
         filling: FillContext<'a>,
         input: &v1::KindRequest,
-    ) -> Result<(&'a DataKind, Result<kinds::Request, FieldErrors>), Failure> {
+    ) -> Result<(&'a DataKind, Result<kinds::Request, FieldErrors>)> {
         let FillContext { case, catalogue, .. } = filling;
         if input.again > 0 {
             let earlier = case
@@ -145,22 +146,18 @@ impl Backend {
     }
 }
 
-async fn propose(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::ProposeRequestsRequest,
-) -> Result<v1::ProposeRequestsResponse, Failure> {
+async fn propose(call: ReadCall, message: v1::ProposeRequestsRequest) -> Result<v1::ProposeRequestsResponse> {
     let id = case_ref(&message.case_id)?.id;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let read = backend.readable_case(&context, &id)?;
-    let (case, world, english) = (&read.value, backend.query.world(), english(&context));
-    let meta = backend.read_meta_at(read.applied_index);
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let read = call.readable_case(&id)?;
+    let (case, world, english) = (&read.value, call.query.world(), english(&call.context));
+    let meta = call.read_meta_at(read.applied_index);
     if !case.state().takes_documents() {
         return Ok(v1::ProposeRequestsResponse { meta, ..Default::default() });
     }
-    let snils = backend.own_snils(&context)?;
-    let answers = backend.flat_answers(case)?;
-    let filling = filling((&context, &snils), (&id, case, &answers), &world.catalogue, &world.directory);
+    let snils = call.own_snils()?;
+    let answers = call.flat_answers(case)?;
+    let filling = filling((&call.context, &snils), (&id, case, &answers), &world.catalogue, &world.directory);
     let scanned =
         case.documents().filter(|one| case.scan(one.number).is_some_and(|scan| !scan.files.is_empty()));
     let documents: Vec<_> = scanned
@@ -175,7 +172,7 @@ async fn propose(
     };
     let mut earlier = Vec::new();
     for one in case.desk_requests().filter(is_open_or_answered) {
-        earlier.push((one, backend.sent_fields(one)?.unwrap_or_default()));
+        earlier.push((one, call.sent_fields(one)?.unwrap_or_default()));
     }
     let offers = filling.offers();
     let proposals = offers.iter().map(|offer| {
@@ -211,22 +208,18 @@ async fn propose(
     })
 }
 
-async fn check(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::CheckRequestRequest,
-) -> Result<v1::CheckRequestResponse, Failure> {
+async fn check(call: ReadCall, message: v1::CheckRequestRequest) -> Result<v1::CheckRequestResponse> {
     let id = case_ref(&message.case_id)?.id;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let read = backend.readable_case(&context, &id)?;
-    let (world, english) = (backend.query.world(), english(&context));
-    let snils = backend.own_snils(&context)?;
-    let answers = backend.flat_answers(&read.value)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let read = call.readable_case(&id)?;
+    let (world, english) = (call.query.world(), english(&call.context));
+    let snils = call.own_snils()?;
+    let answers = call.flat_answers(&read.value)?;
     let filling =
-        filling((&context, &snils), (&id, &read.value, &answers), &world.catalogue, &world.directory);
+        filling((&call.context, &snils), (&id, &read.value, &answers), &world.catalogue, &world.directory);
     let mut response =
-        v1::CheckRequestResponse { meta: backend.read_meta_at(read.applied_index), ..Default::default() };
-    match backend.kind_request(filling, &message.request.unwrap_or_default())? {
+        v1::CheckRequestResponse { meta: call.read_meta_at(read.applied_index), ..Default::default() };
+    match call.kind_request(filling, &message.request.unwrap_or_default())? {
         (kind, Ok(fields)) => response.fields = convert::field_rows(kind, &fields, english),
         (_, Err(FieldErrors(faults))) => {
             for (name, _, fault) in faults {
@@ -238,61 +231,51 @@ async fn check(
     Ok(response)
 }
 
-async fn ask(
-    backend: Arc<Backend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::AskKindsRequest,
-) -> Result<v1::AskKindsResponse, Failure> {
+async fn ask(call: WriteCall, message: v1::AskKindsRequest) -> Result<v1::AskKindsResponse> {
     let target = case_ref(&message.case_id)?;
     if message.requests.len() > REQUESTS_MAX {
         return Err(Failure::Refused(
             refuse(CALL_TOO_LARGE).with("items", format!("at most {REQUESTS_MAX}")),
         ));
     }
-    backend.require_level(&context, level::STATE).await?;
-    backend.read_barrier(&context, None).await?;
-    let (case, world) = (backend.readable_case(&context, &target.id)?.value, backend.query.world());
-    let snils = backend.own_snils(&context)?;
-    let answers = backend.flat_answers(&case)?;
+    call.require_level(level::STATE).await?;
+    call.read_barrier(None).await?;
+    let (case, world) = (call.readable_case(&target.id)?.value, call.query.world());
+    let snils = call.own_snils()?;
+    let answers = call.flat_answers(&case)?;
     let filling =
-        filling((&context, &snils), (&target.id, &case, &answers), &world.catalogue, &world.directory);
+        filling((&call.context, &snils), (&target.id, &case, &answers), &world.catalogue, &world.directory);
     let order = if message.sequential { SendOrder::Sequential } else { SendOrder::Parallel };
     let mut all = KindsRequest { kinds: Vec::new(), bodies: Vec::new(), order };
     for input in &message.requests {
-        let (kind, fields) = backend.kind_request(filling, input)?;
+        let (kind, fields) = call.kind_request(filling, input)?;
         let named = |refusal: Refusal| Failure::Refused(refusal.with("request.kind", kind.code.clone()));
         let fields = fields.map_err(|faults| named(faults.refusal()))?;
         let mut body = kind.body(&fields);
         if !input.signature.is_empty() {
-            body = backend.signed_by_official(&context, &case, input, body).await?;
+            body = call.signed_by_official(&case, input, body).await?;
         }
-        backend.expect_not_open(&case, (kind, &fields), Some(body.body.0.as_slice()))?;
+        call.expect_not_open(&case, (kind, &fields), Some(body.body.0.as_slice()))?;
         all.bodies.push(body);
         all.kinds.push(kind.code.clone());
     }
     let id = target.id.clone();
-    let (reply, meta) =
-        backend.command_to::<Case>(&context, request, target, Command::AskKinds(Box::new(all))).await?;
+    let (reply, meta) = call.command_to::<Case>(target, Command::AskKinds(Box::new(all))).await?;
     let Reply::Asked { asking, state } = reply else { return Err(unexpected_reply()) };
-    backend.wait_for_commit(meta.as_ref().map_or(0, |meta| meta.applied_index)).await?;
-    let case = backend.query.case(&id).map_err(|error| backend.storage_failure(error))?;
+    call.wait_for_commit(meta.as_ref().map_or(0, |meta| meta.applied_index)).await?;
+    let case = call.query.case(&id).map_err(|error| call.storage_failure(error))?;
     let made = case.iter().flat_map(|case| case.value.request_groups()).find(|one| one.number == asking);
     let requests = made.map(|one| one.requests.clone()).unwrap_or_default();
     Ok(v1::AskKindsResponse { meta, asking, requests, state: state.name().to_owned() })
 }
 
-async fn kinds(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::ListDataKindsRequest,
-) -> Result<v1::ListDataKindsResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let (meta, world) = (backend.read_meta(), backend.query.world());
+async fn kinds(call: ReadCall, message: v1::ListDataKindsRequest) -> Result<v1::ListDataKindsResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let (meta, world) = (call.read_meta(), call.query.world());
     let kinds = world
         .catalogue
         .data_kinds()
-        .map(|(module, kind)| convert::kind(module, kind, &[], english(&context)));
+        .map(|(module, kind)| convert::kind(module, kind, &[], english(&call.context)));
     Ok(v1::ListDataKindsResponse { meta, kinds: kinds.collect() })
 }
 

@@ -1,22 +1,23 @@
 //! Adds an official's own XML signature to a request that its connector has returned for signing (R-I3).
 
-use crate::{backend::Backend, failure::Failure, middleware::CallContext};
+use crate::{
+    call::Call,
+    failure::{Failure, Result},
+};
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use okno_client::state::{EXTRAS, to_sign};
 use okno_domain::case::{Case, RequestBody};
 use okno_proto::v1;
 use serde_json::{Value, json};
-use std::sync::Arc;
 
-impl Backend {
+impl Call {
     /// Returns the body with the signed XML. It refuses a signature that is invalid or not the caller's own.
     pub(super) async fn signed_by_official(
-        self: &Arc<Self>,
-        context: &CallContext,
+        &self,
         case: &Case,
         input: &v1::KindRequest,
         mut body: RequestBody,
-    ) -> Result<RequestBody, Failure> {
+    ) -> Result<RequestBody> {
         let wrong = || {
             Failure::field(
                 "signature",
@@ -26,8 +27,7 @@ impl Backend {
         };
         let returned =
             case.desk_requests().find(|one| one.number == input.again).and_then(|one| one.answer.as_ref());
-        let details =
-            self.read_answer(context, returned.ok_or_else(wrong)?).await?.ok_or_else(wrong)?.details;
+        let details = self.read_answer(returned.ok_or_else(wrong)?).await?.ok_or_else(wrong)?.details;
         let (content, info) =
             details.get(to_sign::CONTENT).zip(details.get(to_sign::SIGNED_INFO)).ok_or_else(wrong)?;
         let signer = self.required_signer()?;
@@ -38,7 +38,7 @@ impl Backend {
             value.reverse();
             verdict = signer.verify_raw(&input.certificate, info.as_bytes(), &value).await;
         }
-        self.check_of(verdict, Some(&context.caller().id))?.expect_not_invalid().map_err(Failure::Refused)?;
+        self.check_of(verdict, Some(&self.caller().id))?.expect_not_invalid().map_err(Failure::Refused)?;
         let signature = to_sign::signature(
             info,
             &BASE64_STANDARD.encode(value),

@@ -5,12 +5,10 @@
 
 use super::{convert::balance, unknown};
 use crate::{
-    backend::{Backend, WriteRequest},
-    failure::Failure,
+    call::{Call, NodeWrite},
+    failure::{Failure, Result},
     features::forms::{self, now, sheets},
     lookup::case_ref,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     written,
 };
 use okno_client::{money::roubles, state::Charge};
@@ -21,7 +19,6 @@ use okno_domain::{
 };
 use okno_proto::v1;
 use okno_templates::{Form, data, payment};
-use std::sync::Arc;
 
 /// Pairs of a QR code key and the attribute of a charge's `BudgetIndex` that supplies its value.
 const BUDGET: [(&str, &str); 5] = [
@@ -39,23 +36,17 @@ struct ReportedCharge {
     test: bool,
 }
 
-impl Backend {
+impl Call {
     /// Returns a charge from an answer, updated with all the case's answers from the same module. Fails
     /// unless it is still payable.
-    async fn charge_due(
-        self: &Arc<Self>,
-        context: &CallContext,
-        case: &Case,
-        number: u32,
-        uin: &str,
-    ) -> Result<ReportedCharge, Failure> {
+    async fn charge_due(&self, case: &Case, number: u32, uin: &str) -> Result<ReportedCharge> {
         let first = case.desk_requests().find(|one| one.number == number).ok_or_else(|| unknown(number))?;
         let (mut history, mut named) = (ChargeHistory::default(), false);
         let (mut known_at_ms, mut test) = (0, false);
         let answers = case.answers_of_module(first, &self.query.world().catalogue);
         for (at_ms, exchange) in answers {
             let Some(body) = &exchange.answer else { continue };
-            let Some(answer) = self.read_answer(context, body).await? else { continue };
+            let Some(answer) = self.read_answer(body).await? else { continue };
             for paid in answer.payments.iter().filter(|one| one.uin == uin) {
                 history.add_payment(&paid.id, paid.amount, paid.annulled);
             }
@@ -103,25 +94,22 @@ fn code(charge: &Charge) -> String {
 }
 
 pub(crate) async fn print(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
+    call: NodeWrite,
     message: v1::PrintPaymentDocumentRequest,
-) -> Result<v1::PrintPaymentDocumentResponse, Failure> {
+) -> Result<v1::PrintPaymentDocumentResponse> {
     let target = case_ref(&message.case_id)?;
-    backend.read_barrier(&context, None).await?;
-    let case = backend.readable_case(&context, &target.id)?.value;
-    backend.expect_officer(&context, &case)?;
+    call.read_barrier(None).await?;
+    let case = call.readable_case(&target.id)?.value;
+    call.expect_officer(&case)?;
     let uin = typed::separated(&message.uin).replace([' ', '-'], "");
-    let ReportedCharge { charge, at_ms, test } =
-        backend.charge_due(&context, &case, message.number, &uin).await?;
-    let (office, world) = (&case.head().office, backend.query.world());
+    let ReportedCharge { charge, at_ms, test } = call.charge_due(&case, message.number, &uin).await?;
+    let (office, world) = (&case.head().office, call.query.world());
     let filled = sheets::case(&case, &world.catalogue, &world.directory);
     let (code, payee) = (code(&charge), charge.payee);
     let data = data::Payment {
         office: filled.office,
         number: filled.number.clone(),
-        printed: sheets::act(&world.directory, office, &now(&backend, &context)),
+        printed: sheets::act(&world.directory, office, &now(&call)),
         known_at: written::moment(&world.directory, office, at_ms),
         test,
         uin,
@@ -143,7 +131,7 @@ pub(crate) async fn print(
         },
         code,
     };
-    let printed = backend.print_form(&context, office, Form::Payment, Some(&filled.number), data).await?;
+    let printed = call.print_form(office, Form::Payment, Some(&filled.number), data).await?;
     let id = printed.file.id;
     let sheet = Sheet {
         kopecks: 0,
@@ -155,12 +143,12 @@ pub(crate) async fn print(
         shows: Vec::new(),
     };
     let command = Command::RecordPrint { sheet: Box::new(sheet), once: false };
-    let (print, meta) = backend.print_command(&context, request, target, command).await?;
+    let (print, meta) = call.print_command(target, command).await?;
     // An earlier attempt may have recorded a sheet with a different time. The recorded sheet takes
     // precedence.
     let sheet = match print.sheet.file.id {
         recorded if recorded == id => printed.html,
-        recorded => backend.sheet(&context, recorded).await?,
+        recorded => call.sheet(recorded).await?,
     };
     Ok(v1::PrintPaymentDocumentResponse { meta, sheet, print: Some(forms::convert::print(&print)) })
 }

@@ -2,11 +2,11 @@
 
 use super::ScanTarget;
 use crate::{
-    backend::{Backend, WriteRequest},
+    backend::WriteRequest,
     blobs::scan_failure,
-    failure::Failure,
+    call::Call,
+    failure::{Failure, Result},
     features::channels::derived_request,
-    middleware::CallContext,
 };
 use okno_domain::{
     exchange::sha256,
@@ -14,10 +14,7 @@ use okno_domain::{
 };
 use okno_proto::v1;
 use okno_scans::{Kind, Others};
-use std::{
-    io::{Cursor, Write},
-    sync::Arc,
-};
+use std::io::{Cursor, Write};
 
 const EXTENSIONS: [&str; 4] = ["sig", "sgn", "p7s", "p7m"];
 /// A larger file stays an attachment.
@@ -29,22 +26,20 @@ pub(super) fn inner_name(file: &FileRef) -> Option<&str> {
     (file.media == Media::Other && EXTENSIONS.contains(&&*extension.to_lowercase())).then_some(name)
 }
 
-impl Backend {
+impl Call {
     /// Replaces each such file with its document, and returns those documents with their signatures.
     pub(super) async fn open_envelopes(
-        self: &Arc<Self>,
-        context: &CallContext,
+        &self,
         target: &ScanTarget,
         files: &mut [FileRef],
-    ) -> Result<Vec<(FileRef, FileRef)>, Failure> {
+    ) -> Result<Vec<(FileRef, FileRef)>> {
         let mut opened = Vec::new();
         for file in files {
             let Some(name) = inner_name(file).filter(|_| file.size <= BYTES_MAX) else { continue };
-            self.read_barrier(context, None).await?;
-            let case = self.unchecked_case(context, &target.case.id)?.value;
-            self.check_case(context, &case)?;
-            let ((_, bytes), worker) =
-                (self.read_file_bytes(context, file.id).await?, self.files.worker.clone());
+            self.read_barrier(None).await?;
+            let case = self.unchecked_case(&target.case.id)?.value;
+            self.check_case(&case)?;
+            let ((_, bytes), worker) = (self.read_file_bytes(file.id).await?, self.files.worker.clone());
             let open = move || {
                 let (content, signature) =
                     okno_signing::forms::detach(&okno_signing::signature_der(&bytes)?)?;
@@ -62,14 +57,14 @@ impl Backend {
                 Kind::Xml => Media::Xml,
                 _ => continue,
             };
-            self.check_for_viruses(context, id, Cursor::new(content.clone())).await?;
+            self.check_for_viruses(id, Cursor::new(content.clone())).await?;
             let write = move |to: &mut dyn Write| {
                 to.write_all(&content).map_err(|error| Failure::Internal { detail: error.to_string() })
             };
             let office = case.holding_office();
             let signature =
-                self.store_file(context, office, &format!("{name}.sig"), Media::Signature, signature).await?;
-            *file = self.store_file_from(context, office, name, media, found.pages, write).await?;
+                self.store_file(office, &format!("{name}.sig"), Media::Signature, signature).await?;
+            *file = self.store_file_from(office, name, media, found.pages, write).await?;
             opened.push((file.clone(), signature));
         }
         Ok(opened)
@@ -77,23 +72,17 @@ impl Backend {
 
     /// Attaches the signatures, once their documents are in the scan. A repeated call attaches none twice.
     pub(super) async fn attach_opened(
-        self: &Arc<Self>,
-        context: &CallContext,
+        &self,
         request: &WriteRequest,
         target: &ScanTarget,
         opened: Vec<(FileRef, FileRef)>,
-    ) -> Result<(), Failure> {
+    ) -> Result<()> {
         for (n, (file, signature)) in (1..).zip(opened) {
             let named = v1::NamedFile { id: signature.id.to_string(), name: signature.name };
             let target = ScanTarget { revision: None, ..target.clone() };
-            self.submit_signature(
-                context,
-                derived_request(request, n),
-                target,
-                (file.id, Some(&named)),
-                false,
-            )
-            .await?;
+            self.with_request(derived_request(request, n))
+                .submit_signature(target, (file.id, Some(&named)), false)
+                .await?;
         }
         Ok(())
     }

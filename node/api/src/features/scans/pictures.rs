@@ -4,7 +4,13 @@
 //! A job may take longer than a client waits for one attempt. It therefore runs independently of its call,
 //! and a retry joins the running job.
 
-use crate::{backend::Backend, blobs::scan_failure, failure::Failure, middleware::CallContext, rpc::Routes};
+use crate::{
+    backend::Backend,
+    blobs::scan_failure,
+    call::{Call, ReadCall},
+    failure::{Failure, Result},
+    rpc::Routes,
+};
 use bytes::Bytes;
 use futures::{
     FutureExt,
@@ -36,7 +42,7 @@ const CACHE_TTL: Duration = Duration::from_secs(900);
 /// quorum.
 const JOB_TIMEOUT: Duration = Duration::from_secs(300);
 
-type Job<T> = Shared<BoxFuture<'static, Result<T, Failure>>>;
+type Job<T> = Shared<BoxFuture<'static, Result<T>>>;
 
 /// Running jobs and cached results by key, oldest first.
 struct Jobs<K, T>(Mutex<VecDeque<(K, Job<T>, Instant)>>);
@@ -48,8 +54,8 @@ impl<K: PartialEq, T: Clone + Send + Sync + 'static> Jobs<K, T> {
         &self,
         key: K,
         weight: impl Fn(&T) -> usize,
-        work: impl Future<Output = Result<T, Failure>> + Send + 'static,
-    ) -> Result<Job<T>, Failure> {
+        work: impl Future<Output = Result<T>> + Send + 'static,
+    ) -> Result<Job<T>> {
         let mut jobs = self.0.lock();
         let (mut open, mut cached, mut bytes) = (0, 0, 0);
         for slot in (0..jobs.len()).rev() {
@@ -108,47 +114,53 @@ impl Default for PageRenderer {
 impl PageRenderer {
     /// Waits for a job slot without occupying a thread. Gives up after a minute, when no caller is waiting
     /// any more.
-    async fn slot(&self) -> Result<OwnedSemaphorePermit, Failure> {
+    async fn slot(&self) -> Result<OwnedSemaphorePermit> {
         let slot = tokio::time::timeout(Duration::from_secs(60), self.running.clone().acquire_owned()).await;
         slot.ok().and_then(Result::ok).ok_or_else(|| scan_failure(okno_scans::Error::Busy))
     }
 }
 
 impl Backend {
+    /// Compares a PDF's pages with those of its earlier versions, each given by its length in bytes.
+    pub(crate) async fn later_changes(&self, pdf: Vec<u8>, lengths: Vec<usize>) -> Result<Vec<LaterChange>> {
+        let (_place, worker) = (self.page_renderer.slot().await?, self.files.worker.clone());
+        self.files.blocking(move || worker.later_changes(&pdf[..], lengths)).await?.map_err(scan_failure)
+    }
+}
+
+impl Call {
     /// Composes pages into one PDF and stores it. Each page is a file, a page number from 1, and clockwise
     /// quarter turns. Fails unless the caller may read every file.
     pub async fn compose_pages(
-        self: &Arc<Self>,
-        context: &CallContext,
+        &self,
         office: &str,
         name: &str,
         pages: &[(FileRef, u32, u8)],
-    ) -> Result<FileRef, Failure> {
+    ) -> Result<FileRef> {
         let (mut ids, mut counts, mut order) = (Vec::new(), Vec::new(), Vec::new());
         for (file, number, turn) in pages {
             let slot = ids.iter().position(|id| *id == file.id).unwrap_or(ids.len());
             if slot == ids.len() {
                 ids.push(file.id);
                 counts.push(file.pages);
-                self.file_readable(context, file.id).await?;
+                self.file_readable(file.id).await?;
             }
             order.push(Page { file: slot, number: *number, turn: *turn });
         }
         let page_keys = pages.iter().map(|(file, number, turn)| (file.id, *number, *turn)).collect();
-        let (backend, context, office, name) =
-            (self.clone(), job_context(context), office.to_owned(), name.to_owned());
+        let (job, office, name) = (self.with_timeout(JOB_TIMEOUT), office.to_owned(), name.to_owned());
         let key = (office.clone(), name.clone(), page_keys);
         let work = async move {
-            let _place = backend.page_renderer.slot().await?;
+            let _place = job.page_renderer.slot().await?;
             let mut readers = Vec::new();
             for id in ids {
-                readers.push(backend.read_file(&context, id).await?.1);
+                readers.push(job.read_file(id).await?.1);
             }
-            let (worker, count) = (backend.files.worker.for_counts(counts), order.len() as u32);
+            let (worker, count) = (job.files.worker.for_counts(counts), order.len() as u32);
             let write = move |mut output: &mut dyn std::io::Write| {
                 worker.compose(readers.into_iter().map(Ok), &order, &mut output).map_err(scan_failure)
             };
-            backend.store_file_from(&context, &office, &name, Media::Pdf, count, write).await
+            job.store_file_from(&office, &name, Media::Pdf, count, write).await
         };
         self.page_renderer
             .documents
@@ -157,36 +169,18 @@ impl Backend {
     }
 
     /// Returns the byte ranges of the signatures inside a PDF that the caller may read.
-    pub(crate) async fn signed_ranges(
-        self: &Arc<Self>,
-        context: &CallContext,
-        id: FileId,
-    ) -> Result<Vec<Vec<i64>>, Failure> {
+    pub(crate) async fn signed_ranges(&self, id: FileId) -> Result<Vec<Vec<i64>>> {
         let _place = self.page_renderer.slot().await?;
-        let (worker, (_, reader)) = (self.files.worker.clone(), self.read_file(context, id).await?);
+        let (worker, (_, reader)) = (self.files.worker.clone(), self.read_file(id).await?);
         self.files.blocking(move || worker.signed_ranges(reader)).await?.map_err(scan_failure)
     }
 
-    /// Compares a PDF's pages with those of its earlier versions, each given by its length in bytes.
-    pub(crate) async fn later_changes(
-        &self,
-        pdf: Vec<u8>,
-        lengths: Vec<usize>,
-    ) -> Result<Vec<LaterChange>, Failure> {
-        let (_place, worker) = (self.page_renderer.slot().await?, self.files.worker.clone());
-        self.files.blocking(move || worker.later_changes(&pdf[..], lengths)).await?.map_err(scan_failure)
-    }
-
     /// Returns what a PDF holds besides its pages. Access must have been checked already.
-    pub async fn extras_of(
-        self: &Arc<Self>,
-        context: &CallContext,
-        id: FileId,
-    ) -> Result<v1::FileExtras, Failure> {
-        let (own, context) = (self.clone(), job_context(context));
+    pub async fn extras_of(&self, id: FileId) -> Result<v1::FileExtras> {
+        let own = self.with_timeout(JOB_TIMEOUT);
         let work = async move {
             let _place = own.page_renderer.slot().await?;
-            let (worker, (_, reader)) = (own.files.worker.clone(), own.read_file(&context, id).await?);
+            let (worker, (_, reader)) = (own.files.worker.clone(), own.read_file(id).await?);
             own.files.blocking(move || worker.extras(reader)).await?.map_err(scan_failure)
         };
         let extras = self.page_renderer.extras.join(id, |_| size_of::<Extras>(), work)?.await?;
@@ -194,40 +188,29 @@ impl Backend {
     }
 }
 
-/// Returns the caller's context with a later deadline, for a job that outlives the call.
-fn job_context(context: &CallContext) -> CallContext {
-    let mut context = context.clone();
-    context.deadline = Instant::now() + JOB_TIMEOUT;
-    context
-}
-
 /// Registers the handlers of `okno.v1.PictureService`.
 pub fn routes(routes: &mut Routes) {
     routes.offline().unary(get_picture);
 }
 
-async fn get_picture(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::GetPictureRequest,
-) -> Result<v1::GetPictureResponse, Failure> {
+async fn get_picture(call: ReadCall, message: v1::GetPictureRequest) -> Result<v1::GetPictureResponse> {
     let id = FileId::parse(&message.file).ok_or_else(|| {
         Failure::field("file", "ожидаются 64 шестнадцатеричные цифры", "expected 64 hexadecimal digits")
     })?;
     if !matches!(message.turn, 0 | 90 | 180 | 270) {
         return Err(Failure::field("turn", "ожидается 0, 90, 180 или 270", "expected 0, 90, 180 or 270"));
     }
-    backend.read_barrier(&context, message.read.as_ref()).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
     // This is the access check, so it is needed for cached images too.
-    let file = backend.file_downloadable(&context, id, "").await?.file;
+    let file = call.file_downloadable(id, "").await?.file;
     if !(1..=file.pages).contains(&message.page) {
         let refusal = okno_scans::Refusal::NoSuchPage { pages: file.pages };
         return Err(Failure::field("page", &refusal.russian(), &refusal.to_string()));
     }
-    backend.record_file_read(&context, id)?;
+    call.record_file_read(id)?;
     if message.check_blank {
-        let blank = is_blank(&backend, &context, &file, message.page).await?;
-        return Ok(v1::GetPictureResponse { meta: backend.read_meta(), blank, ..Default::default() });
+        let blank = is_blank(&call, &file, message.page).await?;
+        return Ok(v1::GetPictureResponse { meta: call.read_meta(), blank, ..Default::default() });
     }
     let (page, turn) = (message.page, (message.turn / 90) as u8);
     let size = match (message.print, message.full) {
@@ -235,31 +218,27 @@ async fn get_picture(
         (_, true) => Size::Full,
         _ => Size::Small,
     };
-    let own = backend.clone();
+    let own = call.clone();
     let work = async move {
         let _place = own.page_renderer.slot().await?;
-        let (worker, (_, reader)) =
-            (own.files.worker.for_counts(vec![file.pages]), own.read_file(&job_context(&context), id).await?);
+        let (worker, (_, reader)) = (
+            own.files.worker.for_counts(vec![file.pages]),
+            own.with_timeout(JOB_TIMEOUT).read_file(id).await?,
+        );
         let drawn = own.files.blocking(move || worker.draw(reader, page, turn, size)).await?;
         drawn.map(Bytes::from).map_err(scan_failure)
     };
-    let job = backend.page_renderer.pictures.join((id, page, turn, size), Bytes::len, work)?;
-    Ok(v1::GetPictureResponse { jpeg: job.await?, meta: backend.read_meta(), blank: false })
+    let job = call.page_renderer.pictures.join((id, page, turn, size), Bytes::len, work)?;
+    Ok(v1::GetPictureResponse { jpeg: job.await?, meta: call.read_meta(), blank: false })
 }
 
 /// Returns true if a page is blank. The caller must have checked the access to the file.
-async fn is_blank(
-    backend: &Arc<Backend>,
-    context: &CallContext,
-    file: &FileRef,
-    page: u32,
-) -> Result<bool, Failure> {
-    let (own, context, id, pages) = (backend.clone(), job_context(context), file.id, file.pages);
+async fn is_blank(call: &Call, file: &FileRef, page: u32) -> Result<bool> {
+    let (own, id, pages) = (call.with_timeout(JOB_TIMEOUT), file.id, file.pages);
     let work = async move {
         let _place = own.page_renderer.slot().await?;
-        let (worker, (_, reader)) =
-            (own.files.worker.for_counts(vec![pages]), own.read_file(&context, id).await?);
+        let (worker, (_, reader)) = (own.files.worker.for_counts(vec![pages]), own.read_file(id).await?);
         own.files.blocking(move || worker.is_empty(reader, page)).await?.map_err(scan_failure)
     };
-    backend.page_renderer.blank_checks.join((id, page), |_| 0, work)?.await
+    call.page_renderer.blank_checks.join((id, page), |_| 0, work)?.await
 }

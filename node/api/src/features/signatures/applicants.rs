@@ -2,7 +2,9 @@
 
 use super::signer::{Expected, SignedContent};
 use crate::{
-    backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend, wire::file_id,
+    call::{Call, NodeCall},
+    failure::{Failure, Result},
+    wire::file_id,
 };
 use okno_domain::{
     case::signatures::{Check, Fault},
@@ -11,7 +13,6 @@ use okno_domain::{
     typed::digits,
 };
 use okno_proto::v1::{self, SignedPerson};
-use std::sync::Arc;
 
 /// Reads the subject of a qualified certificate. RFC 9215 defines its attributes.
 pub(super) fn holder(certificate: &[u8]) -> SignedPerson {
@@ -40,16 +41,11 @@ pub(super) fn holder(certificate: &[u8]) -> SignedPerson {
     }
 }
 
-impl Backend {
+impl Call {
     /// Returns the people who have made a signature and whether revocation was checked. Refuses unless it is valid now.
-    async fn signed_by(
-        self: &Arc<Self>,
-        context: &CallContext,
-        signature: &str,
-        content: SignedContent,
-    ) -> Result<(Vec<SignedPerson>, bool), Failure> {
+    async fn signed_by(&self, signature: &str, content: SignedContent) -> Result<(Vec<SignedPerson>, bool)> {
         let expected = Expected { content, officer: None, at_ms: None };
-        let signers = self.signers_in(context, file_id("signature", signature)?, &expected).await?;
+        let signers = self.signers_in(file_id("signature", signature)?, &expected).await?;
         if let Err(fault) = signers {
             Check::Invalid(fault).expect_not_invalid().map_err(Failure::Refused)?;
         }
@@ -69,16 +65,15 @@ impl Backend {
 
     /// Refuses a signature unless one of the case's parties has made it.
     pub(crate) async fn expect_partys_signature(
-        self: &Arc<Self>,
-        context: &CallContext,
+        &self,
         case: &str,
         signs: FileId,
         signature: &str,
-    ) -> Result<(), Failure> {
-        self.read_barrier(context, None).await?;
-        let case = self.unchecked_case(context, &crate::lookup::case_ref(case)?.id)?.value;
-        self.check_case(context, &case)?;
-        let (signers, _) = self.signed_by(context, signature, SignedContent::File(signs)).await?;
+    ) -> Result<()> {
+        self.read_barrier(None).await?;
+        let case = self.unchecked_case(&crate::lookup::case_ref(case)?.id)?.value;
+        self.check_case(&case)?;
+        let (signers, _) = self.signed_by(signature, SignedContent::File(signs)).await?;
         if case.applicants().flat_map(|one| one.fields()).any(|(path, value)| {
             path.ends_with("snils") && signers.iter().any(|one| one.snils == digits(&value))
         }) {
@@ -95,27 +90,25 @@ impl Backend {
 }
 
 pub(super) async fn read_signed(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
+    call: NodeCall,
     message: v1::ReadSignedRequest,
-) -> Result<v1::ReadSignedResponse, Failure> {
-    let backend = backend.shared();
-    backend.expect_role(&context, &[Role::Officer, Role::Head])?;
-    context.audit.access_granted();
-    backend.record_read(&context, "an applicant's certificate")?;
+) -> Result<v1::ReadSignedResponse> {
+    call.expect_role(&[Role::Officer, Role::Head])?;
+    call.context.audit.access_granted();
+    call.record_read("an applicant's certificate")?;
     let is_power = !message.power_of_attorney.is_empty();
     let bytes = if is_power {
         let id = file_id("power_of_attorney", &message.power_of_attorney)?;
-        super::attorney::expect_size(backend.file_readable(&context, id).await?.file.size)?;
-        backend.read_file_bytes(&context, id).await?.1
+        super::attorney::expect_size(call.file_readable(id).await?.file.size)?;
+        call.read_file_bytes(id).await?.1
     } else {
         message.text.into_bytes()
     };
     let (signers, is_checked) =
-        backend.signed_by(&context, &message.signature, SignedContent::Bytes(bytes.clone())).await?;
+        call.signed_by(&message.signature, SignedContent::Bytes(bytes.clone())).await?;
     let mut found = if is_power {
-        let (today, signers) = (backend.catalogue_day(), signers.clone());
-        backend.files.blocking(move || super::attorney::read(&bytes, &signers, today)).await??
+        let (today, signers) = (call.catalogue_day(), signers.clone());
+        call.files.blocking(move || super::attorney::read(&bytes, &signers, today)).await??
     } else if let [signer] = &signers[..] {
         v1::ReadSignedResponse { signer: Some(signer.clone()), ..Default::default() }
     } else {
@@ -154,7 +147,7 @@ pub(super) async fn read_signed(
     found.unchecked = unchecked
         .into_iter()
         .filter(|one| one.0)
-        .map(|(_, russian, english)| context.language.t(russian, english).to_owned())
+        .map(|(_, russian, english)| call.context.language.t(russian, english).to_owned())
         .collect();
     Ok(found)
 }

@@ -15,12 +15,11 @@ use self::{
     signer::{Expected, SignedContent},
 };
 use crate::{
-    backend::{Backend, WriteRequest, not_applied, unexpected_reply},
-    failure::Failure,
+    backend::{Backend, not_applied, unexpected_reply},
+    call::{Call, NodeRead, NodeWrite, ReadCall},
+    failure::{Failure, Result},
     features::requests::filling,
     lookup::case_ref,
-    middleware::CallContext,
-    node_backend::NodeBackend,
     rpc::Routes,
     wire::{actor, file_id, timestamp},
 };
@@ -45,7 +44,7 @@ use okno_domain::{
 use okno_infra::identity::Kind as Caller;
 use okno_proto::v1::{self};
 use okno_runtime::call::CallResult;
-use std::{sync::Arc, time::Instant};
+use std::time::Instant;
 
 fn unknown(subject: Subject) -> Failure {
     let (kind, number) = subject.parts();
@@ -63,7 +62,7 @@ fn file_name(subject: Subject) -> String {
 /// The file name of the statement that is attached to a signed request.
 const UNSENT_NAME: &str = "запрос.txt";
 
-fn person_id(typed: &str) -> Result<String, Failure> {
+fn person_id(typed: &str) -> Result<String> {
     expect_code("person_id", typed.trim(), 64).map_err(Failure::Refused)?;
     Ok(typed.trim().to_owned())
 }
@@ -74,34 +73,30 @@ impl Backend {
         format(NamedCase { case, catalogue: &world.catalogue, directory: &world.directory })
     }
 
-    fn statement(&self, case: &Case, subject: Subject) -> Result<String, Failure> {
+    fn statement(&self, case: &Case, subject: Subject) -> Result<String> {
         let exchange = case.exchanges().find(|exchange| subject == Subject::Request(exchange.number));
         let body = exchange.map(|exchange| self.body_bytes(&exchange.body)).transpose()?.flatten();
         self.with_names(case, |with_names| with_names.statement(subject, body.as_deref()))
             .ok_or_else(|| unknown(subject))
     }
+}
 
+impl Call {
     /// Builds a request as it would be sent, and its statement.
-    fn unsent(
-        &self,
-        context: &CallContext,
-        case: &Case,
-        input: &v1::KindRequest,
-    ) -> Result<(KindsRequest, String), Failure> {
+    fn unsent(&self, case: &Case, input: &v1::KindRequest) -> Result<(KindsRequest, String)> {
         let world = self.query.world();
-        let snils = self.own_snils(context)?;
+        let snils = self.own_snils()?;
         let answers = self.flat_answers(case)?;
         let (kind, fields) = self.kind_request(
-            filling((context, &snils), (case.id(), case, &answers), &world.catalogue, &world.directory),
+            filling((&self.context, &snils), (case.id(), case, &answers), &world.catalogue, &world.directory),
             input,
         )?;
         let fields = fields.map_err(|faults| Failure::Refused(faults.refusal()))?;
         self.expect_not_open(case, (kind, &fields), None)?;
         let (rows, body) =
             (crate::features::requests::convert::field_rows(kind, &fields, false), kind.body(&fields));
-        let text = self.with_names(case, |with_names| {
-            with_names.unsent(kind, &rows, &body.body.0, &context.caller().id)
-        });
+        let text = self
+            .with_names(case, |with_names| with_names.unsent(kind, &rows, &body.body.0, &self.caller().id));
         Ok((
             KindsRequest { kinds: vec![kind.code.clone()], bodies: vec![body], order: SendOrder::Parallel },
             text,
@@ -110,16 +105,16 @@ impl Backend {
 
     /// Returns the caller's СНИЛС as entered by an administrator. It is empty if none was entered or the
     /// caller is not a person.
-    pub(crate) fn own_snils(&self, context: &CallContext) -> Result<String, Failure> {
-        match self.role_of_caller(context) {
-            Some(_) => self.signatory(&context.caller().id),
+    pub(crate) fn own_snils(&self) -> Result<String> {
+        match self.role_of_caller() {
+            Some(_) => self.signatory(&self.caller().id),
             None => Ok(String::new()),
         }
     }
 
     /// Returns the caller's role, if the caller is a person in the directory.
-    fn role_of_caller(&self, context: &CallContext) -> Option<Role> {
-        let caller = context.caller();
+    fn role_of_caller(&self) -> Option<Role> {
+        let caller = self.caller();
         self.query
             .world()
             .directory
@@ -128,29 +123,25 @@ impl Backend {
             .map(|person| person.role)
     }
 
-    fn denied(&self, context: &CallContext) -> Failure {
-        self.record_denial(context, ACCESS_DENIED.code);
+    fn denied(&self) -> Failure {
+        self.record_denial(ACCESS_DENIED.code);
         Failure::Refused(refuse(ACCESS_DENIED))
     }
 }
 
-async fn list(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::ListSignaturesRequest,
-) -> Result<v1::ListSignaturesResponse, Failure> {
+async fn list(call: ReadCall, message: v1::ListSignaturesRequest) -> Result<v1::ListSignaturesResponse> {
     let target = case_ref(&message.case_id)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let read = backend.readable_case(&context, &target.id)?;
-    let (case, language, me) = (&read.value, context.language, context.caller().id.to_string());
-    let role = backend.role_of_caller(&context).filter(|role| matches!(role, Role::Officer | Role::Head));
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let read = call.readable_case(&target.id)?;
+    let (case, language, me) = (&read.value, call.context.language, call.caller().id.to_string());
+    let role = call.role_of_caller().filter(|role| matches!(role, Role::Officer | Role::Head));
     let all = case.signatures();
     let signed = |subject| {
         all.iter().any(|(one, stamp)| {
             one.subject == subject && stamp.by.id == me && matches!(one.check, Check::Valid(_))
         })
     };
-    Ok(backend.with_names(case, |with_names| {
+    Ok(call.with_names(case, |with_names| {
         let signable = |subject, at_ms, may: bool| v1::Signable {
             subject: convert::subject(subject),
             title: with_names.title(subject, language),
@@ -173,7 +164,7 @@ async fn list(
         let requests =
             case.requests().map(|request| signable(Subject::Request(request.number), request.sent_ms, true));
         v1::ListSignaturesResponse {
-            meta: backend.read_meta_at(read.applied_index),
+            meta: call.read_meta_at(read.applied_index),
             signatures: all
                 .iter()
                 .map(|(signing, stamp)| with_names.signature(signing, stamp, language))
@@ -187,82 +178,65 @@ async fn list(
     }))
 }
 
-async fn sign(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    mut message: v1::SignStatementRequest,
-) -> Result<v1::SignStatementResponse, Failure> {
-    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+async fn sign(call: NodeWrite, message: v1::SignStatementRequest) -> Result<v1::SignStatementResponse> {
     let (target, subject) = (case_ref(&message.case_id)?, subject_from(message.subject.as_ref())?);
     let signs = file_id("signs", &message.signs)?;
-    backend.require_level(&context, level::STATE).await?;
-    backend.read_barrier(&context, None).await?;
-    let case = backend.readable_case(&context, &target.id)?.value;
-    backend.expect_officer(&context, &case)?;
-    let signature = backend.resolve_signature(&context, message.signature.as_ref()).await?;
+    call.require_level(level::STATE).await?;
+    call.read_barrier(None).await?;
+    let case = call.readable_case(&target.id)?.value;
+    call.expect_officer(&case)?;
+    let signature = call.resolve_signature(message.signature.as_ref()).await?;
     // If an earlier attempt succeeded, reuse its result, whatever has changed since.
     let earlier = case.signatures().into_iter().find(|(one, stamp)| {
         (one.subject, one.content.id, one.signature.id, &stamp.by)
-            == (subject, signs, signature.id, &request.principal)
+            == (subject, signs, signature.id, &call.request.principal)
     });
     let signing = match earlier {
         Some((signing, _)) => signing,
         None => {
-            let text = backend.statement(&case, subject)?;
+            let text = call.statement(&case, subject)?;
             if sha256(text.as_bytes()) != signs.0 {
                 return Err(Failure::Refused(refuse(STATEMENT_CHANGED)));
             }
             let against = Expected {
                 content: SignedContent::Bytes(text.clone().into_bytes()),
-                officer: Some(&request.principal.id),
+                officer: Some(&call.request.principal.id),
                 at_ms: None,
             };
-            let check = backend.check_submitted(&context, &signature, against).await?;
+            let check = call.check_submitted(&signature, against).await?;
             check.expect_not_invalid().map_err(Failure::Refused)?;
-            let content = backend
-                .store_file(
-                    &context,
-                    &case.head().office,
-                    &file_name(subject),
-                    Media::Other,
-                    text.into_bytes(),
-                )
+            let content = call
+                .store_file(&case.head().office, &file_name(subject), Media::Other, text.into_bytes())
                 .await?;
             Signing { subject, content, signature, check }
         }
     };
-    let (check, _) = convert::check(&signing.check, context.language);
-    let (_, meta) = backend
-        .command_to::<Case>(&context, request, target, Command::SignStatement(Box::new(signing)))
-        .await?;
+    let (check, _) = convert::check(&signing.check, call.context.language);
+    let (_, meta) = call.command_to::<Case>(target, Command::SignStatement(Box::new(signing))).await?;
     Ok(v1::SignStatementResponse { meta, check: check.into() })
 }
 
-async fn statement(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::GetStatementRequest,
-) -> Result<v1::GetStatementResponse, Failure> {
+async fn statement(call: NodeRead, message: v1::GetStatementRequest) -> Result<v1::GetStatementResponse> {
     let target = case_ref(&message.case_id)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let read = backend.readable_case(&context, &target.id)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let read = call.readable_case(&target.id)?;
     let case = &read.value;
     let (text, name, title) = match &message.unsent {
         Some(input) => {
-            let (ask, text) = backend.unsent(&context, case, input)?;
+            let (ask, text) = call.unsent(case, input)?;
             (text, UNSENT_NAME.to_owned(), ask.bodies.into_iter().map(|body| body.subject).collect())
         }
         None => {
             let subject = subject_from(message.subject.as_ref())?;
             (
-                backend.statement(case, subject)?,
+                call.statement(case, subject)?,
                 file_name(subject),
-                backend.with_names(case, |with_names| with_names.title(subject, context.language)),
+                call.with_names(case, |with_names| with_names.title(subject, call.context.language)),
             )
         }
     };
     let id = FileId(sha256(text.as_bytes())).to_string();
-    Ok(v1::GetStatementResponse { meta: backend.read_meta_at(read.applied_index), text, id, name, title })
+    Ok(v1::GetStatementResponse { meta: call.read_meta_at(read.applied_index), text, id, name, title })
 }
 
 /// Returns a request body with one more attachment.
@@ -275,18 +249,13 @@ fn with_attachment(body: &[u8], enclosure: Enclosure) -> serde_json::Result<Vec<
     serde_json::to_vec(&fields)
 }
 
-async fn ask(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    mut message: v1::AskSignedRequest,
-) -> Result<v1::AskSignedResponse, Failure> {
-    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+async fn ask(call: NodeWrite, message: v1::AskSignedRequest) -> Result<v1::AskSignedResponse> {
     let (target, signs) = (case_ref(&message.case_id)?, file_id("signs", &message.signs)?);
-    backend.require_level(&context, level::STATE).await?;
-    backend.read_barrier(&context, None).await?;
-    let case = backend.readable_case(&context, &target.id)?.value;
-    backend.expect_officer(&context, &case)?;
-    let signature = backend.resolve_signature(&context, message.signature.as_ref()).await?;
+    call.require_level(level::STATE).await?;
+    call.read_barrier(None).await?;
+    let case = call.readable_case(&target.id)?.value;
+    call.expect_officer(&case)?;
+    let signature = call.resolve_signature(message.signature.as_ref()).await?;
     // One signature sends one request. If an earlier attempt succeeded, return its result, even if the signer
     // is now unavailable.
     let sent = |case: &Case| {
@@ -295,26 +264,21 @@ async fn ask(
         found.map(|(one, _)| one.subject.parts().1)
     };
     if let Some(number) = sent(&case) {
-        return Ok(v1::AskSignedResponse {
-            meta: backend.write_meta(backend.query.applied().0),
-            request: number,
-        });
+        return Ok(v1::AskSignedResponse { meta: call.write_meta(call.query.applied().0), request: number });
     }
-    let (mut ask, text) = backend.unsent(&context, &case, &message.request.unwrap_or_default())?;
+    let (mut ask, text) = call.unsent(&case, &message.request.unwrap_or_default())?;
     if sha256(text.as_bytes()) != signs.0 {
         return Err(Failure::Refused(refuse(STATEMENT_CHANGED)));
     }
     let against = Expected {
         content: SignedContent::Bytes(text.clone().into_bytes()),
-        officer: Some(&request.principal.id),
+        officer: Some(&call.request.principal.id),
         at_ms: None,
     };
-    let check = backend.check_signature(&context, &signature, against).await?;
+    let check = call.check_signature(&signature, against).await?;
     check.expect_not_invalid().map_err(Failure::Refused)?;
     let Check::Valid(holder) = check else { return Err(unexpected_reply()) };
-    let content = backend
-        .store_file(&context, &case.head().office, UNSENT_NAME, Media::Other, text.into_bytes())
-        .await?;
+    let content = call.store_file(&case.head().office, UNSENT_NAME, Media::Other, text.into_bytes()).await?;
     for body in &mut ask.bodies {
         let enclosure = Enclosure {
             file: content.id.to_string(),
@@ -330,10 +294,10 @@ async fn ask(
         signature: signature.clone(),
         holder: *holder,
     }));
-    let (reply, meta) = backend.command_to::<Case>(&context, request, target.clone(), command).await?;
+    let (reply, meta) = call.command_to::<Case>(target.clone(), command).await?;
     let Reply::Asked { asking, .. } = reply else { return Err(unexpected_reply()) };
-    backend.wait_for_commit(meta.as_ref().map_or(0, |meta| meta.applied_index)).await?;
-    let after = backend.query.case(&target.id).map_err(|error| backend.storage_failure(error))?;
+    call.wait_for_commit(meta.as_ref().map_or(0, |meta| meta.applied_index)).await?;
+    let after = call.query.case(&target.id).map_err(|error| call.storage_failure(error))?;
     let made = after.iter().flat_map(|case| case.value.request_groups()).find(|one| one.number == asking);
     Ok(v1::AskSignedResponse {
         meta,
@@ -341,17 +305,13 @@ async fn ask(
     })
 }
 
-async fn check(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::CheckSignatureRequest,
-) -> Result<v1::CheckSignatureResponse, Failure> {
+async fn check(call: NodeRead, message: v1::CheckSignatureRequest) -> Result<v1::CheckSignatureResponse> {
     let (target, subject) = (case_ref(&message.case_id)?, subject_from(message.subject.as_ref())?);
     let (content, signature) =
         (file_id("content", &message.content)?, file_id("signature", &message.signature)?);
-    backend.require_level(&context, level::STATE).await?;
-    backend.read_barrier(&context, None).await?;
-    let case = backend.readable_case(&context, &target.id)?.value;
+    call.require_level(level::STATE).await?;
+    let call = call.read_barrier(None).await?;
+    let case = call.readable_case(&target.id)?.value;
     let meant = |(one, _): &(Signing, _)| {
         (one.subject, one.content.id, one.signature.id) == (subject, content, signature)
     };
@@ -363,7 +323,7 @@ async fn check(
         let officer = (subject.is_officers() && !matches!(signing.check, Check::Valid(_)))
             .then_some(stamp.by.id.as_str());
         let against = Expected { content: SignedContent::File(content), officer, at_ms: Some(stamp.at_ms) };
-        let check = backend.check_signature(&context, &signing.signature, against).await?;
+        let check = call.check_signature(&signing.signature, against).await?;
         if check == Check::Invalid(Fault::NoSignatory) {
             // No СНИЛС is registered for the officer. That is not a fault of the signature, so fail the call
             // without recording the result.
@@ -376,8 +336,8 @@ async fn check(
         if check != signing.check {
             let found = Recheck { subject, content, signature, stamp: stamp.clone(), check: check.clone() };
             let command = AnyCommand::Case(Command::NoteCheck(Box::new(found)));
-            let within = context.deadline.saturating_duration_since(Instant::now());
-            match backend.internal_command(target.clone(), command, "", within).await {
+            let within = call.context.deadline.saturating_duration_since(Instant::now());
+            match call.internal_command(target.clone(), command, "", within).await {
                 CallResult::Done { .. } => {}
                 CallResult::Refused(refusal) => return Err(Failure::Refused(refusal)),
                 CallResult::NotApplied { reason, retry_after_ms } => {
@@ -389,13 +349,12 @@ async fn check(
         }
         signing.check = check;
         answer =
-            answer
-                .or(Some(backend.with_names(&case, |with_names| {
-                    with_names.signature(&signing, stamp, context.language)
-                })));
+            answer.or(Some(call.with_names(&case, |with_names| {
+                with_names.signature(&signing, stamp, call.context.language)
+            })));
     }
     Ok(v1::CheckSignatureResponse {
-        meta: backend.read_meta(),
+        meta: call.read_meta(),
         signature: Some(answer.ok_or_else(|| unknown(subject))?),
     })
 }
@@ -407,37 +366,32 @@ pub fn routes(routes: &mut Routes) {
     routes
         .online()
         .unary(statement)
-        .unary(ask)
-        .unary(sign)
+        .write(ask)
+        .write(sign)
         .unary(check)
-        .unary(put_signatory)
+        .write(put_signatory)
         .unary(get_signatory);
 }
 
 async fn put_signatory(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    mut message: v1::PutSignatoryRequest,
-) -> Result<v1::PutSignatoryResponse, Failure> {
-    let request = WriteRequest::of(&context, message.meta.take(), &message)?;
+    call: NodeWrite,
+    message: v1::PutSignatoryRequest,
+) -> Result<v1::PutSignatoryResponse> {
     let target = EntityRef { kind: Kind::Signatory, id: person_id(&message.person_id)? };
     let command = signatory::Command::Put { snils: message.snils };
-    let ((), meta) = backend.command_to::<Signatory>(&context, request, target, command).await?;
+    let ((), meta) = call.command_to::<Signatory>(target, command).await?;
     Ok(v1::PutSignatoryResponse { meta })
 }
 
-async fn get_signatory(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::GetSignatoryRequest,
-) -> Result<v1::GetSignatoryResponse, Failure> {
-    let (person, caller) = (person_id(&message.person_id)?, context.caller());
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    let privileged = matches!(backend.role_of_caller(&context), Some(Role::Administrator | Role::Auditor));
+async fn get_signatory(call: NodeRead, message: v1::GetSignatoryRequest) -> Result<v1::GetSignatoryResponse> {
+    let person = person_id(&message.person_id)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    let caller = call.caller();
+    let privileged = matches!(call.role_of_caller(), Some(Role::Administrator | Role::Auditor));
     if caller.kind == Caller::Operator && !privileged && *caller.id != *person {
-        return Err(backend.denied(&context));
+        return Err(call.denied());
     }
-    context.audit.access_granted();
-    backend.record_read(&context, &format!("signatory/{person}"))?;
-    Ok(v1::GetSignatoryResponse { meta: backend.read_meta(), snils: backend.signatory(&person)? })
+    call.context.audit.access_granted();
+    call.record_read(&format!("signatory/{person}"))?;
+    Ok(v1::GetSignatoryResponse { meta: call.read_meta(), snils: call.signatory(&person)? })
 }

@@ -1,7 +1,10 @@
 //! Finds out who has signed the files of a document, for its paper copy (R-C8).
 
 use super::signer::{Expected, SignedContent, Signers, holder};
-use crate::{backend::Backend, failure::Failure, middleware::CallContext};
+use crate::{
+    call::Call,
+    failure::{Failure, Result},
+};
 use okno_domain::{
     case::{
         scans::Scan,
@@ -86,7 +89,7 @@ impl Signatory {
 }
 
 /// Returns the signatories of one file. An expired signature is passed over only beside a valid one of the same pages.
-fn conclude(file: &FileRef, findings: &[Finding]) -> Result<Vec<Signatory>, Failure> {
+fn conclude(file: &FileRef, findings: &[Finding]) -> Result<Vec<Signatory>> {
     let is_covered = findings
         .iter()
         .any(|(signers, later)| signers.is_ok() && later.is_none_or(|change| change == LaterChange::None));
@@ -111,14 +114,10 @@ fn conclude(file: &FileRef, findings: &[Finding]) -> Result<Vec<Signatory>, Fail
     Ok(found)
 }
 
-impl Backend {
+impl Call {
     /// Returns the valid signatures of a document, and refuses if it has an invalid one. Without a signer, only those that
     /// were verified before are known.
-    pub(crate) async fn signatories(
-        self: &Arc<Self>,
-        context: &CallContext,
-        scan: &Scan,
-    ) -> Result<Vec<Signatory>, Failure> {
+    pub(crate) async fn signatories(&self, scan: &Scan) -> Result<Vec<Signatory>> {
         let mut found = Vec::new();
         let composed = scan.composed.iter().filter(|whole| scan.files.iter().all(|file| file.id != whole.id));
         for file in Vec::from_iter(scan.files.iter().chain(composed)) {
@@ -135,14 +134,14 @@ impl Backend {
                     }
                     // The certificate may have been revoked since.
                     _ if self.signer().is_some() => {
-                        findings.push((self.signers_in(context, signature.file.id, &expected).await?, None))
+                        findings.push((self.signers_in(signature.file.id, &expected).await?, None))
                     }
                     Check::Valid(known) => found.push(Signatory::new(file, (**known).clone(), &[], None)),
                     Check::Unchecked => {}
                 }
             }
             if file.media == Media::Pdf && scan.files.contains(file) && self.signer().is_some() {
-                findings.extend(self.check_embedded(context, file, scan.changed.at_ms).await?);
+                findings.extend(self.check_embedded(file, scan.changed.at_ms).await?);
             }
             found.extend(conclude(file, &findings)?);
         }
@@ -151,14 +150,8 @@ impl Backend {
 
     /// Verifies the signatures inside a PDF. One must cover the whole file, except for time stamps and validation data that leave
     /// the pages as they were. A document's time stamp is not verified, and nothing is concluded from it.
-    async fn check_embedded(
-        self: &Arc<Self>,
-        context: &CallContext,
-        file: &FileRef,
-        at_ms: i64,
-    ) -> Result<Vec<Finding>, Failure> {
-        let (ranges, invalid) =
-            (self.signed_ranges(context, file.id).await?, |fault| Ok(vec![(Err(fault), None)]));
+    async fn check_embedded(&self, file: &FileRef, at_ms: i64) -> Result<Vec<Finding>> {
+        let (ranges, invalid) = (self.signed_ranges(file.id).await?, |fault| Ok(vec![(Err(fault), None)]));
         if ranges.is_empty() {
             return Ok(Vec::new());
         } else if ranges.len() > EMBEDDED_MAX {
@@ -168,7 +161,7 @@ impl Backend {
                 &format!("expected a file with at most {EMBEDDED_MAX} signatures"),
             ));
         }
-        let ((_, mut reader), mut pdf) = (self.read_file(context, file.id).await?, Vec::new());
+        let ((_, mut reader), mut pdf) = (self.read_file(file.id).await?, Vec::new());
         let read = self.files.blocking(move || reader.read_to_end(&mut pdf).map(|_| pdf)).await?;
         let pdf = Arc::new(read.map_err(|error| Failure::Internal { detail: error.to_string() })?);
         let (mut checks, mut is_stamped) = (Vec::new(), false);
@@ -185,7 +178,7 @@ impl Backend {
             }
             let expected =
                 Expected { content: SignedContent::Bytes(content), officer: None, at_ms: Some(at_ms) };
-            checks.push((self.signers(context, &signature, &expected).await?, length));
+            checks.push((self.signers(&signature, &expected).await?, length));
         }
         let lengths = Vec::from_iter(checks.iter().filter_map(|(_, length)| *length));
         let mut changes = Vec::new();

@@ -1,6 +1,11 @@
 //! The node's client of its signer (`docs/operator/signer.md`). The node itself holds no signing key.
 
-use crate::{backend::Backend, blobs::RangeReader, failure::Failure, middleware::CallContext};
+use crate::{
+    backend::Backend,
+    blobs::RangeReader,
+    call::Call,
+    failure::{Failure, Result},
+};
 use okno_domain::{
     case::signatures::{Check, Fault, Holder},
     entity::RefusalClass,
@@ -12,7 +17,6 @@ use okno_settings::section;
 use okno_signing::{Error, Reason, Signer, Verified, contract::MAX_SIGNATURE};
 use std::{
     path::PathBuf,
-    sync::Arc,
     time::{Duration, Instant},
 };
 use tokio::io::AsyncWriteExt;
@@ -95,7 +99,7 @@ impl Backend {
         self.signer.as_ref()
     }
 
-    pub(crate) fn required_signer(&self) -> Result<&Signer, Failure> {
+    pub(crate) fn required_signer(&self) -> Result<&Signer> {
         self.signer().ok_or_else(|| {
             signer_unavailable(
                 "На этом сервере не настроена проверка подписей: сообщите администратору",
@@ -106,7 +110,7 @@ impl Backend {
 
     /// Returns the СНИЛС that a person's own certificates must contain, or an empty string if none was
     /// entered.
-    pub fn signatory(&self, person: &str) -> Result<String, Failure> {
+    pub fn signatory(&self, person: &str) -> Result<String> {
         let found = self.query.snapshot().and_then(|view| view.entity::<Signatory>(person));
         Ok(found
             .map_err(|error| self.storage_failure(error))?
@@ -114,14 +118,32 @@ impl Backend {
             .unwrap_or_default())
     }
 
+    /// Turns the signer's verdict into a check. `officer` is the person who must own the certificate, if any.
+    pub(crate) fn check_of(&self, verdict: Result<Verified, Error>, officer: Option<&str>) -> Result<Check> {
+        let verified = match verdict {
+            Ok(verified) => verified,
+            Err(error) => {
+                return error.reason().and_then(fault).map(Check::Invalid).ok_or_else(|| {
+                    tracing::warn!(%error, "a signature cannot be checked");
+                    signer_unavailable(
+                        "Проверка подписей сейчас не работает. Попробуйте позже; если не поможет, сообщите администратору",
+                        "the signer gives no answer, or has no revocation list in force; the node's log says which",
+                    )
+                });
+            }
+        };
+        Ok(match officer.map(|person| self.signatory(person)).transpose()? {
+            Some(own) if own.is_empty() => Check::Invalid(Fault::NoSignatory),
+            Some(own) if verified.snils.as_ref() != Some(&own) => Check::Invalid(Fault::NotOwn),
+            _ => Check::Valid(Box::new(holder(&verified))),
+        })
+    }
+}
+
+impl Call {
     /// Verifies a newly submitted signature. Work at the desk must not stop for the signer, so the result is
     /// `Unchecked` if the signer is unavailable.
-    pub async fn check_submitted(
-        self: &Arc<Self>,
-        context: &CallContext,
-        signature: &FileRef,
-        expected: Expected<'_>,
-    ) -> Result<Check, Failure> {
+    pub async fn check_submitted(&self, signature: &FileRef, expected: Expected<'_>) -> Result<Check> {
         // A file that is not a signature is left for the case to refuse with a clearer message.
         if self.signer.is_none()
             || signature.media != Media::Signature
@@ -129,7 +151,7 @@ impl Backend {
         {
             return Ok(Check::Unchecked);
         }
-        match self.check_signature(context, signature, expected).await {
+        match self.check_signature(signature, expected).await {
             Err(failure) if failure.reason() == "SIGNER_AWAY" => Ok(Check::Unchecked),
             other => other,
         }
@@ -137,13 +159,8 @@ impl Backend {
 
     /// Verifies a signature as valid or invalid. Fails with `SIGNER_AWAY` if that cannot be determined. The
     /// caller must be allowed to read both files.
-    pub async fn check_signature(
-        self: &Arc<Self>,
-        context: &CallContext,
-        signature: &FileRef,
-        expected: Expected<'_>,
-    ) -> Result<Check, Failure> {
-        let all = match self.signers_in(context, signature.id, &expected).await? {
+    pub async fn check_signature(&self, signature: &FileRef, expected: Expected<'_>) -> Result<Check> {
+        let all = match self.signers_in(signature.id, &expected).await? {
             Ok(all) => all,
             Err(fault) => return Ok(Check::Invalid(fault)),
         };
@@ -163,18 +180,13 @@ impl Backend {
     }
 
     /// Returns each signer of a signature in binary form, or the first fault. The list is never empty.
-    pub(super) async fn signers(
-        self: &Arc<Self>,
-        context: &CallContext,
-        der: &[u8],
-        expected: &Expected<'_>,
-    ) -> Result<Signers, Failure> {
+    pub(super) async fn signers(&self, der: &[u8], expected: &Expected<'_>) -> Result<Signers> {
         let (signer, mut all) = (self.required_signer()?, Vec::new());
         if der.len() > MAX_SIGNATURE {
             return Ok(Err(Fault::Malformed));
         }
         for own in okno_signing::forms::each_signer(der) {
-            let verdict = self.verify_in_time(context, signer, &own, expected).await?;
+            let verdict = self.verify_in_time(signer, &own, expected).await?;
             all.extend(verdict.clone());
             if let Check::Invalid(fault) = self.check_of(verdict, None)? {
                 return Ok(Err(fault));
@@ -184,70 +196,38 @@ impl Backend {
     }
 
     /// Like [`Self::signers`], for a signature in a file.
-    pub(super) async fn signers_in(
-        self: &Arc<Self>,
-        context: &CallContext,
-        signature: FileId,
-        expected: &Expected<'_>,
-    ) -> Result<Signers, Failure> {
-        let size = self.file_readable(context, signature).await?.file.size;
+    pub(super) async fn signers_in(&self, signature: FileId, expected: &Expected<'_>) -> Result<Signers> {
+        let size = self.file_readable(signature).await?.file.size;
         self.required_signer()?;
         // Allow for Base64 encoding, which is about a third larger.
         if size > 2 * MAX_SIGNATURE as u64 {
             return Ok(Err(Fault::Malformed));
         }
-        match okno_signing::signature_der(&self.read_file_bytes(context, signature).await?.1) {
-            Some(der) => self.signers(context, &der, expected).await,
+        match okno_signing::signature_der(&self.read_file_bytes(signature).await?.1) {
+            Some(der) => self.signers(&der, expected).await,
             None => Ok(Err(Fault::Malformed)),
         }
     }
 
     async fn verify_in_time(
-        self: &Arc<Self>,
-        context: &CallContext,
+        &self,
         signer: &Signer,
         der: &[u8],
         expected: &Expected<'_>,
-    ) -> Result<Result<Verified, Error>, Failure> {
-        let left = context.deadline.saturating_duration_since(Instant::now());
-        let verifying = self.verify(context, signer, der, expected);
+    ) -> Result<Result<Verified, Error>> {
+        let left = self.context.deadline.saturating_duration_since(Instant::now());
+        let verifying = self.verify(signer, der, expected);
         let answer = tokio::time::timeout(left - COMMAND_RESERVE.min(left / 2), verifying).await;
         answer.unwrap_or_else(|_| Ok(Err(Error::Away("no answer within the call's time".to_owned()))))
     }
 
-    /// Turns the signer's verdict into a check. `officer` is the person who must own the certificate, if any.
-    pub(crate) fn check_of(
-        &self,
-        verdict: Result<Verified, Error>,
-        officer: Option<&str>,
-    ) -> Result<Check, Failure> {
-        let verified = match verdict {
-            Ok(verified) => verified,
-            Err(error) => {
-                return error.reason().and_then(fault).map(Check::Invalid).ok_or_else(|| {
-                    tracing::warn!(%error, "a signature cannot be checked");
-                    signer_unavailable(
-                        "Проверка подписей сейчас не работает. Попробуйте позже; если не поможет, сообщите администратору",
-                        "the signer gives no answer, or has no revocation list in force; the node's log says which",
-                    )
-                });
-            }
-        };
-        Ok(match officer.map(|person| self.signatory(person)).transpose()? {
-            Some(own) if own.is_empty() => Check::Invalid(Fault::NoSignatory),
-            Some(own) if verified.snils.as_ref() != Some(&own) => Check::Invalid(Fault::NotOwn),
-            _ => Check::Valid(Box::new(holder(&verified))),
-        })
-    }
-
     /// Sends the signature and the content to the signer. A file is streamed in pieces.
     async fn verify(
-        self: &Arc<Self>,
-        context: &CallContext,
+        &self,
         signer: &Signer,
         der: &[u8],
         expected: &Expected<'_>,
-    ) -> Result<Result<Verified, Error>, Failure> {
+    ) -> Result<Result<Verified, Error>> {
         let at = expected.at_ms.map(|ms| ms.div_euclid(1_000));
         let id = match &expected.content {
             SignedContent::Bytes(bytes) => {
@@ -255,9 +235,9 @@ impl Backend {
             }
             SignedContent::File(id) => *id,
         };
-        let known = self.file_readable(context, id).await?;
+        let known = self.file_readable(id).await?;
         let (size, (mut to, from)) = (known.file.size, tokio::io::duplex(256 * 1024));
-        let mut content = RangeReader::new(self.clone(), known, 0, 0)?;
+        let mut content = RangeReader::new(self.backend.clone(), known, 0, 0)?;
         let feed = async move {
             while let Some(piece) = content.next().await? {
                 if to.write_all(&piece).await.is_err() {

@@ -8,13 +8,12 @@
 use crate::{
     attempts::AttemptLimiter,
     backend::Backend,
-    failure::Failure,
+    call::{Call, NodeRead},
+    failure::{Failure, Result},
     features::{
         applicants::{attempts_exhausted, receipt_unknown},
         cases,
     },
-    middleware::CallContext,
-    node_backend::NodeBackend,
     rpc::Routes,
     wire,
 };
@@ -53,7 +52,7 @@ struct Caller {
 }
 
 impl Caller {
-    fn of(caller: Option<v1::TelephoneCaller>) -> Result<Self, Failure> {
+    fn of(caller: Option<v1::TelephoneCaller>) -> Result<Self> {
         let v1::TelephoneCaller { phone, call } = caller.unwrap_or_default();
         let bounded = phone.len() <= CALLER_MAX && call.len() <= CALLER_MAX;
         match typed::phone_key(&phone).filter(|key| key.len() >= PHONE_DIGITS) {
@@ -75,27 +74,21 @@ impl Caller {
 impl AttemptLimits {
     /// Fails if the caller has too many failed attempts. Call it before any read, so that guessing costs the
     /// cluster nothing.
-    fn admit(&self, backend: &Backend, context: &CallContext, caller: &Caller) -> Result<(), Failure> {
-        self.callers
-            .check(&caller.key, Instant::now())
-            .map_err(|wait| attempts_exhausted(backend, context, wait))
+    fn admit(&self, call: &Call, caller: &Caller) -> Result<()> {
+        self.callers.check(&caller.key, Instant::now()).map_err(|wait| attempts_exhausted(call, wait))
     }
 
-    fn record_failure(&self, backend: &Backend, context: &CallContext, caller: &Caller) -> Failure {
+    fn record_failure(&self, call: &Call, caller: &Caller) -> Failure {
         self.callers.record_failure(&caller.key, Instant::now());
-        backend.record_denial(context, "RECEIPT_UNKNOWN");
+        call.record_denial("RECEIPT_UNKNOWN");
         receipt_unknown()
     }
 }
 
-pub(crate) fn disclose_case(
-    backend: &Backend,
-    context: &CallContext,
-    case: &Case,
-) -> Result<v1::TelephoneCase, Failure> {
-    backend.record_read(context, case.id())?;
-    let world = backend.query.world();
-    let view = cases::convert::case(case, &world.catalogue, context.language);
+pub(crate) fn disclose_case(call: &Call, case: &Case) -> Result<v1::TelephoneCase> {
+    call.record_read(case.id())?;
+    let world = call.query.world();
+    let view = cases::convert::case(case, &world.catalogue, call.context.language);
     let office = world.directory.serving(case.applicant_office()).cloned().unwrap_or_default();
     Ok(v1::TelephoneCase {
         number: case.head().public_number().map(|number| number.to_string()).unwrap_or_default(),
@@ -117,7 +110,7 @@ const SCANNED_MAX: usize = 200;
 
 /// Returns the accepted cases in all offices whose applicants have this phone number, newest first, and whether older
 /// ones are left out.
-fn cases_of(backend: &Backend, phone: &str) -> Result<(Vec<Case>, bool), Failure> {
+fn cases_of(backend: &Backend, phone: &str) -> Result<(Vec<Case>, bool)> {
     let world = backend.query.world();
     let mut cases = Vec::new();
     backend.blocking_read(|| {
@@ -148,61 +141,61 @@ pub fn routes(routes: &mut Routes) {
 }
 
 async fn get_case_by_telephone(
-    (backend, guard): (Arc<NodeBackend>, Arc<AttemptLimits>),
-    context: CallContext,
+    call: NodeRead,
+    guard: Arc<AttemptLimits>,
     message: v1::GetCaseByTelephoneRequest,
-) -> Result<v1::GetCaseByTelephoneResponse, Failure> {
+) -> Result<v1::GetCaseByTelephoneResponse> {
     let caller = Caller::of(message.caller)?;
-    guard.admit(&backend, &context, &caller)?;
+    guard.admit(call.before_barrier(), &caller)?;
     let receipt = message.receipt.unwrap_or_default();
     let Ok(number) = receipt.number.parse::<CaseNumber>() else {
-        return Err(guard.record_failure(&backend, &context, &caller));
+        return Err(guard.record_failure(call.before_barrier(), &caller));
     };
-    backend.read_barrier(&context, message.read.as_ref()).await?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
     // Check again, because the caller's concurrent attempts may have failed in the meantime.
-    guard.admit(&backend, &context, &caller)?;
-    let (meta, case) = (backend.read_meta(), backend.case_by_number(number)?);
+    guard.admit(&call, &caller)?;
+    let (meta, case) = (call.read_meta(), call.case_by_number(number)?);
     let (key, now) = (number.to_string(), Instant::now());
     if !case.as_ref().is_some_and(|case| caller.owns(case)) {
-        guard.numbers.check(&key, now).map_err(|wait| attempts_exhausted(&backend, &context, wait))?;
+        guard.numbers.check(&key, now).map_err(|wait| attempts_exhausted(&call, wait))?;
     }
     match case.filter(|case| case.receipt_code() == typed::digits(&receipt.code)) {
         Some(case) => {
-            context.audit.access_granted();
-            Ok(v1::GetCaseByTelephoneResponse { meta, case: Some(disclose_case(&backend, &context, &case)?) })
+            call.context.audit.access_granted();
+            Ok(v1::GetCaseByTelephoneResponse { meta, case: Some(disclose_case(&call, &case)?) })
         }
         None => {
             // Count the failure even if there is no such case, so that the refusal does not reveal which
             // numbers exist.
             guard.numbers.record_failure(&key, now);
-            Err(guard.record_failure(&backend, &context, &caller))
+            Err(guard.record_failure(&call, &caller))
         }
     }
 }
 
 async fn list_caller_cases(
-    (backend, guard): (Arc<NodeBackend>, Arc<AttemptLimits>),
-    context: CallContext,
+    call: NodeRead,
+    guard: Arc<AttemptLimits>,
     message: v1::ListCallerCasesRequest,
-) -> Result<v1::ListCallerCasesResponse, Failure> {
+) -> Result<v1::ListCallerCasesResponse> {
     let caller = Caller::of(message.caller)?;
     let Some(phone) = &caller.phone else {
         return Err(Failure::field("caller.phone", "номер звонящего скрыт", "expected the calling number"));
     };
-    guard.admit(&backend, &context, &caller)?;
-    backend.read_barrier(&context, message.read.as_ref()).await?;
-    guard.admit(&backend, &context, &caller)?;
-    let (meta, (mut cases, is_cut)) = (backend.read_meta(), cases_of(&backend, phone)?);
+    guard.admit(call.before_barrier(), &caller)?;
+    let call = call.read_barrier(message.read.as_ref()).await?;
+    guard.admit(&call, &caller)?;
+    let (meta, (mut cases, is_cut)) = (call.read_meta(), cases_of(&call, phone)?);
     let code = typed::digits(&message.code);
     if !cases.iter().any(|case| case.receipt_code() == code) {
-        return Err(guard.record_failure(&backend, &context, &caller));
+        return Err(guard.record_failure(&call, &caller));
     }
-    context.audit.access_granted();
+    call.context.audit.access_granted();
     cases.retain(|case| !matches!(case.state(), State::Issued | State::Withdrawn | State::Archived));
     if cases.is_empty() {
-        context.audit.nothing_disclosed()?;
+        call.context.audit.nothing_disclosed()?;
     }
-    let listed = cases.iter().take(LISTED_MAX).map(|case| disclose_case(&backend, &context, case));
+    let listed = cases.iter().take(LISTED_MAX).map(|case| disclose_case(&call, case));
     let listed = listed.collect::<Result<_, _>>()?;
     Ok(v1::ListCallerCasesResponse { meta, cases: listed, more: is_cut || cases.len() > LISTED_MAX })
 }

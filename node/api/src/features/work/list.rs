@@ -1,15 +1,14 @@
 //! The handler of `ListWork`.
 
 use super::{convert, person_id};
-use crate::features::cases::obligations::obligations;
 use crate::{
     backend::Backend,
     failure::Failure,
     features::cases::convert::summary,
-    middleware::CallContext,
     platform::link_needed,
     wire::{date_opt, from_wire, invalid_enum, state_from, to_wire},
 };
+use crate::{call::ReadCall, failure::Result, features::cases::obligations::obligations};
 use okno_domain::{
     case::Case,
     level,
@@ -22,7 +21,6 @@ use okno_runtime::{
     query::work_lists::{Filter, Order, ROWS_MAX, Request, Urgency},
     world::World,
 };
-use std::sync::Arc;
 
 const PAGE: (u32, u32) = (50, 200);
 /// The maximum number of officers, and of states, in a filter.
@@ -41,34 +39,30 @@ const URGENCIES: [(WorkUrgency, Option<Urgency>); 4] = [
     (WorkUrgency::Transfer, Some(Urgency::Transfer)),
 ];
 
-pub async fn list_work(
-    backend: Arc<Backend>,
-    context: CallContext,
-    message: v1::ListWorkRequest,
-) -> Result<v1::ListWorkResponse, Failure> {
-    backend.read_barrier(&context, message.read.as_ref()).await?;
+pub async fn list_work(call: ReadCall, message: v1::ListWorkRequest) -> Result<v1::ListWorkResponse> {
+    let call = call.read_barrier(message.read.as_ref()).await?;
     let given = message.filter.unwrap_or_default();
-    let scope = backend.scope(&context)?;
+    let scope = call.scope()?;
     let only = match given.office.trim() {
         "" => None,
-        office => Some(backend.readable_office(&context, office).await?),
+        office => Some(call.readable_office(office).await?),
     };
     // The scope limits the filter's offices.
-    context.audit.access_granted();
-    let (meta, world) = (backend.read_meta(), backend.query.world());
-    let mut filter = filter_from(&backend, &given)?;
+    call.context.audit.access_granted();
+    let (meta, world) = (call.read_meta(), call.query.world());
+    let mut filter = filter_from(&call, &given)?;
     for office in world.directory.offices() {
         if scope.covers(&office.code) && only.as_ref().is_none_or(|only| *only == office.code) {
-            backend.platform.expect_replicated(&office.code)?;
+            call.platform.expect_replicated(&office.code)?;
             filter.offices.insert(office.code.clone(), office.utc_offset_minutes);
         }
     }
-    if backend.platform.office().is_some() && filter.states.iter().any(|state| CLOSED.contains(state)) {
+    if call.platform.office().is_some() && filter.states.iter().any(|state| CLOSED.contains(state)) {
         return Err(link_needed());
     }
     let indexed = world.directory.cases_level() >= level::SERVICES;
     let canonical = format!("{given:?} {} {indexed}", message.order);
-    let page = backend.page(&context, message.page_size, PAGE, canonical.as_bytes(), &message.page_token)?;
+    let page = call.page(message.page_size, PAGE, canonical.as_bytes(), &message.page_token)?;
     // A token starts with the order that the first page had.
     let (order, after) = match page.after.as_deref().and_then(<[u8]>::split_first_chunk::<4>) {
         Some((order, after)) => (i32::from_be_bytes(*order), after),
@@ -79,15 +73,15 @@ pub async fn list_work(
         order: from_wire("order", &ORDERS, order)?,
         after,
         size: if message.counts_only { 0 } else { page.size },
-        now_ms: backend.platform.now_ms(),
+        now_ms: call.platform.now_ms(),
         indexed,
         rows_max: if filter.has_finished() || !indexed { ROWS_MAX } else { usize::MAX },
     };
-    let found = backend.blocking_read(|| backend.query.snapshot()?.work_list(request))?;
+    let found = call.blocking_read(|| call.query.snapshot()?.work_list(request))?;
     if !found.cases.is_empty() {
-        backend.record_read(&context, &format!("list work office={}", only.as_deref().unwrap_or("*")))?;
+        call.record_read(&format!("list work office={}", only.as_deref().unwrap_or("*")))?;
     } else {
-        context.audit.nothing_disclosed()?;
+        call.context.audit.nothing_disclosed()?;
         if after.is_empty() && found.complete && found.states.is_empty() {
             expect_known(&filter, &world)?;
         }
@@ -102,9 +96,7 @@ pub async fn list_work(
             .iter()
             .map(|case| v1::CaseSummary { obligations: obligations(case, &world.catalogue), ..summary(case) })
             .collect(),
-        next_page_token: next
-            .map(|next| backend.next_page(&context, canonical.as_bytes(), &next))
-            .unwrap_or_default(),
+        next_page_token: next.map(|next| call.next_page(canonical.as_bytes(), &next)).unwrap_or_default(),
         counts: after.is_empty().then(|| convert::counts(&found)),
         order,
         officer_names: officers.map(|id| (id.to_owned(), convert::name(id, &world.directory))).collect(),
@@ -112,7 +104,7 @@ pub async fn list_work(
 }
 
 /// Converts a filter, except for its office.
-fn filter_from(backend: &Backend, given: &v1::WorkFilter) -> Result<Filter, Failure> {
+fn filter_from(backend: &Backend, given: &v1::WorkFilter) -> Result<Filter> {
     for (path, count) in [("filter.officers", given.officers.len()), ("filter.states", given.states.len())] {
         if count > CHOICES_MAX {
             return Err(Failure::field(
@@ -125,7 +117,7 @@ fn filter_from(backend: &Backend, given: &v1::WorkFilter) -> Result<Filter, Fail
     let state =
         |number: &i32| state_from("filter.states", *number)?.ok_or_else(|| invalid_enum("filter.states"));
     let filter = Filter {
-        states: given.states.iter().map(state).collect::<Result<_, Failure>>()?,
+        states: given.states.iter().map(state).collect::<Result<_>>()?,
         service: Some(typed::code(&given.service)).filter(|code| !code.is_empty()),
         officers: given.officers.iter().map(|id| person_id(backend, id)).collect(),
         urgency: from_wire("filter.urgency", &URGENCIES, given.urgency)?,
@@ -145,7 +137,7 @@ fn filter_from(backend: &Backend, given: &v1::WorkFilter) -> Result<Filter, Fail
 
 /// Refuses a filter that names an unknown service or officer. Call it only for an empty list, because a removed entry
 /// may still have cases.
-fn expect_known(filter: &Filter, world: &World) -> Result<(), Failure> {
+fn expect_known(filter: &Filter, world: &World) -> Result<()> {
     if let Some(code) = filter.service.as_ref().filter(|code| world.catalogue.service(code).is_none()) {
         let known = world.catalogue.services().map(|service| service.code.as_str());
         return Err(Failure::Refused(with_known(refuse(SERVICE_UNKNOWN), "service", code, known)));

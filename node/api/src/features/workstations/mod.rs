@@ -6,10 +6,10 @@ pub mod attendance;
 
 use crate::{
     backend::Backend,
-    failure::{Failure, Language},
+    call::Call,
+    failure::{Failure, Language, Result},
     features::cluster::notices::NoticeText,
     journal_stream::stopping,
-    middleware::CallContext,
     rpc::Routes,
 };
 use futures::Stream;
@@ -170,23 +170,24 @@ pub fn routes(routes: &mut Routes) {
     routes.offline().duplex(attach);
 }
 
-async fn attach(
-    backend: Arc<Backend>,
-    context: CallContext,
-    mut up: Streaming<v1::AttachRequest>,
-) -> Result<AttachStream, Failure> {
+async fn attach(call: Call, mut up: Streaming<v1::AttachRequest>) -> Result<AttachStream> {
     let hello = hello_of(&mut up).await?;
-    check_hello(&backend, &context, &hello).await?;
-    let lease = backend.leases.acquire(&hello.workstation, Instant::now());
+    check_hello(&call, &hello).await?;
+    let lease = call.leases.acquire(&hello.workstation, Instant::now());
     let lease = lease.ok_or_else(|| Failure::exhausted("WORKSTATIONS_FULL", "too many workstations"))?;
     let (down, received) = mpsc::channel(QUEUE_MAX);
-    let attached =
-        Attached { backend, language: context.language, workstation: hello.workstation, lease, down };
+    let attached = Attached {
+        backend: call.backend.clone(),
+        language: call.context.language,
+        workstation: hello.workstation,
+        lease,
+        down,
+    };
     tokio::spawn(attached.run(up));
     Ok(Box::pin(ReceiverStream::new(received)) as AttachStream)
 }
 
-async fn hello_of(up: &mut Streaming<v1::AttachRequest>) -> Result<v1::AttachHello, Failure> {
+async fn hello_of(up: &mut Streaming<v1::AttachRequest>) -> Result<v1::AttachHello> {
     let first = tokio::time::timeout(HELLO_TIMEOUT, up.message()).await;
     match first {
         Ok(Ok(Some(v1::AttachRequest { message: Some(Up::Hello(hello)) }))) => Ok(hello),
@@ -198,11 +199,7 @@ async fn hello_of(up: &mut Streaming<v1::AttachRequest>) -> Result<v1::AttachHel
     }
 }
 
-async fn check_hello(
-    backend: &Backend,
-    context: &CallContext,
-    hello: &v1::AttachHello,
-) -> Result<(), Failure> {
+async fn check_hello(call: &Call, hello: &v1::AttachHello) -> Result<()> {
     let name = &hello.workstation;
     let form_ok = name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b':' | b'-'));
     if name.is_empty() || name.len() > 64 || !form_ok {
@@ -212,9 +209,9 @@ async fn check_hello(
             "expected 1 to 64 of letters, digits and . _ : -",
         ));
     }
-    let caller = context.caller();
+    let caller = call.caller();
     let foreign = |russian: &str, english: &str| {
-        backend.record_denial(context, "WORKSTATION_FOREIGN");
+        call.record_denial("WORKSTATION_FOREIGN");
         Err(Failure::refused(RefusalClass::PermissionDenied, "WORKSTATION_FOREIGN", russian, english))
     };
     if caller.kind == Kind::Workstation && caller.id.as_ref() != name {
@@ -224,11 +221,11 @@ async fn check_hello(
         // An officer may use only workstations of their own offices, because taking one over ends its current
         // stream.
         let own = || {
-            let world = backend.query.world();
+            let world = call.query.world();
             match (world.directory.window_of(name), world.directory.person(&caller.id)) {
                 (Some(window), Some(person)) => {
                     matches!(person.role, Role::Officer | Role::Head)
-                        && context.reaches(&window.office)
+                        && call.context.reaches(&window.office)
                         && person.offices.contains(&window.office)
                 }
                 _ => false,
@@ -236,7 +233,7 @@ async fn check_hello(
         };
         if !own() {
             // An office assigned a moment ago may not have applied here yet.
-            backend.read_barrier(context, None).await?;
+            call.read_barrier(None).await?;
         }
         if !own() {
             return foreign(

@@ -7,9 +7,8 @@ use self::restored_files::FileRestorer;
 use crate::tasks::backups::Backups;
 use futures::Stream;
 use okno_api::{
-    failure::{Failure, Language},
-    middleware::CallContext,
-    node_backend::NodeBackend,
+    call::NodeCall,
+    failure::{Failure, Language, Result},
     rpc::Routes,
     wire::timestamp,
 };
@@ -139,13 +138,13 @@ pub fn routes(
 }
 
 async fn create_backup(
-    (backend, (service, may_back_up)): (Arc<NodeBackend>, (Option<Arc<Backups>>, CancellationToken)),
-    context: CallContext,
+    call: NodeCall,
+    (service, may_back_up): (Option<Arc<Backups>>, CancellationToken),
     _: v1::CreateBackupRequest,
-) -> Result<Pin<Box<dyn Stream<Item = Result<v1::CreateBackupResponse, Status>> + Send>>, Failure> {
+) -> Result<Pin<Box<dyn Stream<Item = Result<v1::CreateBackupResponse, Status>> + Send>>> {
     let service = service.ok_or_else(no_target)?;
     if !may_back_up.is_cancelled() {
-        let text = context.language.t(
+        let text = call.context.language.t(
             "данные узла ещё не проверены или не очищены после восстановления: см. `oknoctl alarm list`",
             "the node's data is not verified or purged since its restore: see `oknoctl alarm list`",
         );
@@ -153,9 +152,9 @@ async fn create_backup(
     }
     let (sender, receiver) = mpsc::channel(QUEUE_MAX);
     let progress =
-        ProgressSender { served_by: backend.node_id, sender: sender.clone(), latest: Mutex::default() };
-    let language = context.language;
-    let served_by = backend.node_id;
+        ProgressSender { served_by: call.node_id, sender: sender.clone(), latest: Mutex::default() };
+    let language = call.context.language;
+    let served_by = call.node_id;
     // The backup gets its own thread, because it blocks, runs at the lowest disk and CPU priority, and may
     // outlive the call.
     let thread = std::thread::Builder::new().name("backup-call".into()).spawn(move || {
@@ -177,41 +176,41 @@ async fn create_backup(
 }
 
 async fn list_missing_files(
-    (backend, restorer): (Arc<NodeBackend>, Arc<FileRestorer>),
-    context: CallContext,
+    call: NodeCall,
+    restorer: Arc<FileRestorer>,
     request: v1::ListMissingFilesRequest,
-) -> Result<v1::ListMissingFilesResponse, Failure> {
-    backend.read_barrier(&context, None).await?;
-    let (blobs, view) = (backend.files.clone(), backend.cluster.state().view());
-    let page = backend.files.blocking(move || restorer.missing(&blobs, view, &request.after)).await??;
-    Ok(v1::ListMissingFilesResponse { served_by: backend.node_id, ..page })
+) -> Result<v1::ListMissingFilesResponse> {
+    call.read_barrier(None).await?;
+    let (blobs, view) = (call.files.clone(), call.node.cluster.state().view());
+    let page = call.files.blocking(move || restorer.missing(&blobs, view, &request.after)).await??;
+    Ok(v1::ListMissingFilesResponse { served_by: call.node_id, ..page })
 }
 
 async fn return_file(
-    (backend, restorer): (Arc<NodeBackend>, Arc<FileRestorer>),
-    context: CallContext,
+    call: NodeCall,
+    restorer: Arc<FileRestorer>,
     chunk: v1::ReturnFileRequest,
-) -> Result<v1::ReturnFileResponse, Failure> {
+) -> Result<v1::ReturnFileResponse> {
     if chunk.offset == 0 {
         // Catch up first, because a lagging node would treat the file as unreferenced.
-        backend.read_barrier(&context, None).await?;
+        call.read_barrier(None).await?;
     }
-    backend.files.check_space(true)?;
-    let (blobs, view) = (backend.files.clone(), backend.cluster.state().view());
-    let done = backend.files.blocking(move || restorer.receive(&blobs, &view, &chunk)).await??;
-    Ok(v1::ReturnFileResponse { served_by: backend.node_id, done })
+    call.files.check_space(true)?;
+    let (blobs, view) = (call.files.clone(), call.node.cluster.state().view());
+    let done = call.files.blocking(move || restorer.receive(&blobs, &view, &chunk)).await??;
+    Ok(v1::ReturnFileResponse { served_by: call.node_id, done })
 }
 
 async fn list_backups(
-    (backend, service): (Arc<NodeBackend>, Option<Arc<Backups>>),
-    context: CallContext,
+    call: NodeCall,
+    service: Option<Arc<Backups>>,
     _: v1::ListBackupsRequest,
-) -> Result<v1::ListBackupsResponse, Failure> {
-    let language = context.language;
+) -> Result<v1::ListBackupsResponse> {
+    let language = call.context.language;
     let service = service.ok_or_else(no_target)?;
     let list = move || {
         let (mut targets, mut failed) = (Vec::new(), Vec::new());
-        let mut response = v1::ListBackupsResponse { served_by: backend.node_id, ..Default::default() };
+        let mut response = v1::ListBackupsResponse { served_by: call.node_id, ..Default::default() };
         for tasks in service.each() {
             let target = tasks.target().display().to_string();
             match tasks.inventory() {

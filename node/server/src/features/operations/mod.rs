@@ -6,7 +6,11 @@ pub mod support;
 
 use self::http::{Checks, Ops};
 use futures::{Stream, stream};
-use okno_api::{failure::Failure, middleware::CallContext, node_backend::NodeBackend, rpc::Routes};
+use okno_api::{
+    call::NodeCall,
+    failure::{Failure, Result},
+    rpc::Routes,
+};
 use okno_cluster::MemberAlarms;
 use okno_infra::{
     alarms::{Severity, kinds},
@@ -116,23 +120,15 @@ pub fn routes(routes: &mut Routes, ops: &Arc<Ops>, home: Option<Arc<RocksHome>>)
         .unary(restart_connector);
 }
 
-async fn list_alarms(
-    backend: Arc<NodeBackend>,
-    _: CallContext,
-    _: v1::ListAlarmsRequest,
-) -> Result<v1::ListAlarmsResponse, Failure> {
-    let members: Vec<u64> = backend.cluster.status().members.iter().map(|one| one.id).collect();
-    Ok(alarms_response(backend.node_id, &members, &backend.cluster.alarms()))
+async fn list_alarms(call: NodeCall, _: v1::ListAlarmsRequest) -> Result<v1::ListAlarmsResponse> {
+    let members: Vec<u64> = call.node.cluster.status().members.iter().map(|one| one.id).collect();
+    Ok(alarms_response(call.node_id, &members, &call.node.cluster.alarms()))
 }
 
-async fn get_health(
-    (backend, ops): (Arc<NodeBackend>, Arc<Ops>),
-    _: CallContext,
-    _: v1::GetHealthRequest,
-) -> Result<v1::GetHealthResponse, Failure> {
+async fn get_health(call: NodeCall, ops: Arc<Ops>, _: v1::GetHealthRequest) -> Result<v1::GetHealthResponse> {
     let (live_checks, ready_checks) = (checks(&ops.live), checks(&ops.ready));
     Ok(v1::GetHealthResponse {
-        served_by: backend.node_id,
+        served_by: call.node_id,
         live: live_checks.iter().all(|check| check.ok),
         ready: ready_checks.iter().all(|check| check.ok),
         live_checks,
@@ -142,23 +138,23 @@ async fn get_health(
 }
 
 async fn get_metrics(
-    (backend, ops): (Arc<NodeBackend>, Arc<Ops>),
-    _: CallContext,
+    call: NodeCall,
+    ops: Arc<Ops>,
     _: v1::GetMetricsRequest,
-) -> Result<v1::GetMetricsResponse, Failure> {
+) -> Result<v1::GetMetricsResponse> {
     let slow_calls = ops.traces.slow_calls.list();
     let text = tokio::task::spawn_blocking(move || ops.render_metrics()).await.map_err(|_| panicked())?;
-    Ok(v1::GetMetricsResponse { served_by: backend.node_id, text, slow_calls })
+    Ok(v1::GetMetricsResponse { served_by: call.node_id, text, slow_calls })
 }
 
 async fn get_log_filter(
-    (backend, ops): (Arc<NodeBackend>, Arc<Ops>),
-    _: CallContext,
+    call: NodeCall,
+    ops: Arc<Ops>,
     _: v1::GetLogFilterRequest,
-) -> Result<v1::GetLogFilterResponse, Failure> {
+) -> Result<v1::GetLogFilterResponse> {
     let found = ops.logs.filter();
     Ok(v1::GetLogFilterResponse {
-        served_by: backend.node_id,
+        served_by: call.node_id,
         filter: found.filter,
         configured: found.configured,
         until: found.until.map(Into::into),
@@ -166,31 +162,27 @@ async fn get_log_filter(
 }
 
 async fn set_log_filter(
-    (backend, ops): (Arc<NodeBackend>, Arc<Ops>),
-    context: CallContext,
+    call: NodeCall,
+    ops: Arc<Ops>,
     message: v1::SetLogFilterRequest,
-) -> Result<v1::SetLogFilterResponse, Failure> {
+) -> Result<v1::SetLogFilterResponse> {
     let duration =
         message.lasts.map(Duration::try_from).transpose().map_err(|_| {
             Failure::field("lasts", "ожидается время больше нуля", "expected a time above zero")
         })?;
-    backend.record_operated(&context, &format!("log filter {:.200}", message.filter))?;
+    call.record_operated(&format!("log filter {:.200}", message.filter))?;
     let found = ops.logs.set(&message.filter, duration).map_err(|detail| {
         Failure::field("filter", "не директивы журнала", &format!("not a log filter: {detail}"))
     })?;
-    tracing::info!(filter = found.filter, principal = %context.caller().principal, "log filter changed");
+    tracing::info!(filter = found.filter, principal = %call.caller().principal, "log filter changed");
     Ok(v1::SetLogFilterResponse {
-        served_by: backend.node_id,
+        served_by: call.node_id,
         filter: found.filter,
         until: found.until.map(Into::into),
     })
 }
 
-async fn accept_clock(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    message: v1::AcceptClockRequest,
-) -> Result<v1::AcceptClockResponse, Failure> {
+async fn accept_clock(call: NodeCall, message: v1::AcceptClockRequest) -> Result<v1::AcceptClockResponse> {
     let (own, told) = (SystemTime::now(), message.now.and_then(|now| SystemTime::try_from(now).ok()));
     let apart = told.map(|told| own.duration_since(told).unwrap_or_else(|behind| behind.duration()));
     let shown = humantime::format_rfc3339_seconds(own);
@@ -202,34 +194,34 @@ async fn accept_clock(
             &format!("the node's clock shows {shown}: correct the wrong clock first"),
         ));
     }
-    if okno_infra::time_guard::TimeGuard::lead(&backend.cluster, okno_ops::backup::now_ms()).is_some() {
+    if okno_infra::time_guard::TimeGuard::lead(&call.node.cluster, okno_ops::backup::now_ms()).is_some() {
         return Err(Failure::field(
             "now",
             "время кластера опережает часы, и подтверждение этого не исправит: см. инструкцию clock-deviates",
             "the cluster's time is ahead of the clocks, which accepting cannot undo: see the runbook clock-deviates",
         ));
     }
-    backend.record_operated(&context, &format!("clock {shown}"))?;
-    let changed = tokio::task::block_in_place(|| backend.time.confirm(&backend.cluster));
-    Ok(v1::AcceptClockResponse { served_by: backend.node_id, time: Some(own.into()), changed })
+    call.record_operated(&format!("clock {shown}"))?;
+    let changed = tokio::task::block_in_place(|| call.node.time.confirm(&call.node.cluster));
+    Ok(v1::AcceptClockResponse { served_by: call.node_id, time: Some(own.into()), changed })
 }
 
 async fn list_callers(
-    (backend, ops): (Arc<NodeBackend>, Arc<Ops>),
-    _: CallContext,
+    call: NodeCall,
+    ops: Arc<Ops>,
     _: v1::ListCallersRequest,
-) -> Result<v1::ListCallersResponse, Failure> {
+) -> Result<v1::ListCallersResponse> {
     let mut certificates: Vec<_> = ops.callers.list().iter().map(certificate).collect();
     certificates.sort_by_key(|one| one.ends.map(|ends| ends.seconds));
-    Ok(v1::ListCallersResponse { served_by: backend.node_id, certificates })
+    Ok(v1::ListCallersResponse { served_by: call.node_id, certificates })
 }
 
 async fn restart_connector(
-    (backend, ops): (Arc<NodeBackend>, Arc<Ops>),
-    context: CallContext,
+    call: NodeCall,
+    ops: Arc<Ops>,
     message: v1::RestartConnectorRequest,
-) -> Result<v1::RestartConnectorResponse, Failure> {
-    backend.record_operated(&context, &format!("restart of connector {:.64}", message.name))?;
+) -> Result<v1::RestartConnectorResponse> {
+    call.record_operated(&format!("restart of connector {:.64}", message.name))?;
     ops.connectors.restart(message.name.trim()).map_err(|known| {
         let known = if known.is_empty() { "—".to_owned() } else { known.join(", ") };
         Failure::not_found(
@@ -238,18 +230,18 @@ async fn restart_connector(
             "CONNECTOR_UNKNOWN",
         )
     })?;
-    Ok(v1::RestartConnectorResponse { served_by: backend.node_id })
+    Ok(v1::RestartConnectorResponse { served_by: call.node_id })
 }
 
 async fn get_support_data(
-    (backend, (ops, home, gathering)): (Arc<NodeBackend>, SupportSources),
-    context: CallContext,
+    call: NodeCall,
+    (ops, home, gathering): SupportSources,
     _: v1::GetSupportDataRequest,
-) -> Result<Pin<Box<dyn Stream<Item = Result<v1::GetSupportDataResponse, Status>> + Send>>, Failure> {
+) -> Result<Pin<Box<dyn Stream<Item = Result<v1::GetSupportDataResponse, Status>> + Send>>> {
     let _one = gathering
         .try_acquire_owned()
         .map_err(|_| Failure::exhausted("OVERLOADED", "support data are being gathered for somebody else"))?;
-    backend.record_operated(&context, "support data")?;
+    call.record_operated("support data")?;
     let parts =
         tokio::task::spawn_blocking(move || support::parts(&ops, home.map(|home| home.live()).as_ref()));
     let parts = parts.await.map_err(|_| panicked())?;

@@ -8,10 +8,9 @@ use self::protocol::{Esia, EsiaError};
 use super::{Authenticator, canonical_id, own_account, target};
 use crate::{
     attempts::{AttemptLimiter, address_key},
-    backend::{Backend, WriteRequest},
-    failure::Failure,
-    middleware::CallContext,
-    node_backend::NodeBackend,
+    backend::WriteRequest,
+    call::{Call, NodeCall, NodeWrite},
+    failure::{Failure, Result},
     rpc::Routes,
     sessions::session_id,
     web::settings::WebSection,
@@ -62,9 +61,9 @@ struct EsiaState {
 impl EsiaState {
     /// Returns the ESIA client if ESIA is configured and the caller's address is within its rate limit. Each
     /// call counts against that limit.
-    async fn esia<'a>(&'a self, backend: &'a Backend, context: &CallContext) -> Result<Esia<'a>, Failure> {
-        backend.require_level(context, level::STATE).await?;
-        let signer = backend.signer().filter(|_| self.web.esia.is_enabled()).ok_or_else(|| {
+    async fn esia<'a>(&'a self, call: &'a Call) -> Result<Esia<'a>> {
+        call.require_level(level::STATE).await?;
+        let signer = call.signer().filter(|_| self.web.esia.is_enabled()).ok_or_else(|| {
             Failure::refused(
                 FailedPrecondition,
                 "ESIA_OFF",
@@ -72,21 +71,15 @@ impl EsiaState {
                 "this node's settings name no ESIA, or no signer",
             )
         })?;
-        let (address, now) = (address_key(context), Instant::now());
+        let (address, now) = (address_key(&call.context), Instant::now());
         self.signatures.check(&address, now).map_err(|wait| super::locked(wait.as_secs() + 1))?;
         self.signatures.record_failure(&address, now);
         Ok(Esia { settings: &self.web.esia, signer })
     }
 
     /// Exchanges an authorization code for the person's oid, or awaits the cached exchange of the same code.
-    async fn resolve_oid(
-        &self,
-        backend: &Backend,
-        context: &CallContext,
-        session: &str,
-        code: String,
-    ) -> Result<u64, Failure> {
-        let esia = self.esia(backend, context).await?;
+    async fn resolve_oid(&self, call: &Call, session: &str, code: String) -> Result<u64> {
+        let esia = self.esia(call).await?;
         if code.is_empty() || code.len() > CODE_BYTES_MAX {
             return Err(Failure::field("code", "от 1 до 4096 байт", "expected 1 to 4096 bytes"));
         }
@@ -97,7 +90,7 @@ impl EsiaState {
             }
             cache.get_or_insert(key, || (self.exchange(&esia, code), Instant::now())).0.clone()
         };
-        exchange.await.map_err(|fault| refused(backend, context, &fault))
+        exchange.await.map_err(|fault| refused(call, &fault))
     }
 
     fn exchange(&self, esia: &Esia<'_>, code: String) -> Exchange {
@@ -114,7 +107,7 @@ impl EsiaState {
     }
 }
 
-fn refused(backend: &Backend, context: &CallContext, fault: &EsiaError) -> Failure {
+fn refused(call: &Call, fault: &EsiaError) -> Failure {
     tracing::warn!(%fault, "a sign-in through ESIA has failed");
     let failure = match fault {
         // This is a refusal because the code may already be spent, so a retry would not help.
@@ -137,14 +130,14 @@ fn refused(backend: &Backend, context: &CallContext, fault: &EsiaError) -> Failu
             "ESIA's token has failed a check: use the password, and tell an administrator",
         ),
     };
-    backend.record_denial(context, failure.reason());
+    call.record_denial(failure.reason());
     failure
 }
 
 /// Returns the ids of the people whose accounts are linked to `oid`, using a linearizable read.
-async fn linked(backend: &Backend, context: &CallContext, oid: u64) -> Result<Vec<String>, Failure> {
-    backend.read_barrier(context, None).await?;
-    let accounts = backend.query.accounts_of_esia(oid).map_err(|error| backend.storage_failure(error))?;
+async fn linked(call: &Call, oid: u64) -> Result<Vec<String>> {
+    call.read_barrier(None).await?;
+    let accounts = call.query.accounts_of_esia(oid).map_err(|error| call.storage_failure(error))?;
     Ok(accounts.iter().filter_map(Account::holder).map(|(_, id)| id.to_owned()).collect())
 }
 
@@ -159,17 +152,8 @@ fn oid_taken() -> Failure {
 
 /// Refuses if `oid` is linked to an account other than `id`. Two concurrent requests can both pass this
 /// check, and then neither account can sign in through ESIA.
-async fn expect_oid_free(
-    backend: &Backend,
-    context: &CallContext,
-    oid: u64,
-    id: &str,
-) -> Result<(), Failure> {
-    if linked(backend, context, oid).await?.iter().all(|other| other == id) {
-        Ok(())
-    } else {
-        Err(oid_taken())
-    }
+async fn expect_oid_free(call: &Call, oid: u64, id: &str) -> Result<()> {
+    if linked(call, oid).await?.iter().all(|other| other == id) { Ok(()) } else { Err(oid_taken()) }
 }
 
 /// Registers the handlers of `okno.v1.EsiaService`. Wrong passwords count against the limit in `accounts`.
@@ -186,32 +170,32 @@ pub(super) fn routes(routes: &mut Routes, accounts: Arc<Authenticator>, web: &We
 }
 
 async fn begin_esia(
-    (backend, esia_state): (Arc<NodeBackend>, Arc<EsiaState>),
-    context: CallContext,
+    call: NodeCall,
+    esia_state: Arc<EsiaState>,
     message: v1::BeginEsiaRequest,
-) -> Result<v1::BeginEsiaResponse, Failure> {
+) -> Result<v1::BeginEsiaResponse> {
     let state = message.state.parse();
     let state = state.map_err(|_| Failure::field("state", "ожидается UUID", "expected a UUID"))?;
-    let url = esia_state.esia(&backend, &context).await?.sign_in_url(state).await;
-    Ok(v1::BeginEsiaResponse { url: url.map_err(|fault| refused(&backend, &context, &fault))? })
+    let url = esia_state.esia(&call).await?.sign_in_url(state).await;
+    Ok(v1::BeginEsiaResponse { url: url.map_err(|fault| refused(&call, &fault))? })
 }
 
 async fn sign_in_by_esia(
-    (backend, esia_state): (Arc<NodeBackend>, Arc<EsiaState>),
-    context: CallContext,
+    call: NodeCall,
+    esia_state: Arc<EsiaState>,
     mut message: v1::SignInByEsiaRequest,
-) -> Result<v1::SignInByEsiaResponse, Failure> {
+) -> Result<v1::SignInByEsiaResponse> {
     let session = session_id(&message.secret).ok_or_else(super::invalid_secret)?;
     // Secrets are excluded from the request hash, which is stored for deduplication.
     let code = std::mem::take(&mut message.code);
     let secret = std::mem::replace(&mut message.secret, session.clone());
     let meta = message.meta.take();
-    let request = WriteRequest::of(&context, meta, &message)?;
-    let oid = esia_state.resolve_oid(&backend, &context, &session, code).await?;
-    let id = match &linked(&backend, &context, oid).await?[..] {
+    let request = WriteRequest::of(&call.context, meta, &message)?;
+    let oid = esia_state.resolve_oid(&call, &session, code).await?;
+    let id = match &linked(&call, oid).await?[..] {
         [id] => id.clone(),
         [] => {
-            backend.record_denial(&context, &format!("ESIA_UNLINKED {oid}"));
+            call.record_denial(&format!("ESIA_UNLINKED {oid}"));
             return Err(Failure::Refused(
                 refuse(okno_domain::refusal::ESIA_UNLINKED).with("oid", oid.to_string()),
             ));
@@ -219,57 +203,56 @@ async fn sign_in_by_esia(
         _ => return Err(oid_taken()),
     };
     let with_second_factor = esia_state.web.esia.counts_as_second_factor;
-    let role = backend.query.world().directory.person(&id).map(|resolve_oid| resolve_oid.role);
+    let role = call.query.world().directory.person(&id).map(|resolve_oid| resolve_oid.role);
     if !with_second_factor && role.is_some_and(|role| esia_state.web.second_factor_roles().contains(&role)) {
-        backend.record_denial(&context, ESIA_NOT_ENOUGH.code);
+        call.record_denial(ESIA_NOT_ENOUGH.code);
         return Err(Failure::Refused(refuse(ESIA_NOT_ENOUGH)));
     }
-    let (address, idle_ms) = (context.connection.remote.ip().to_string(), esia_state.accounts.idle_ms);
+    let (address, idle_ms) = (call.context.connection.remote.ip().to_string(), esia_state.accounts.idle_ms);
     let sign_in = EsiaSignIn { oid, session, address, idle_ms, with_second_factor };
     let target = target(Holder::Operator, &id);
-    super::expect_own_account(&backend, &context, &target)?;
-    context.audit.note_sign_in(Holder::Operator.name(), &id, &format!("sign-in {} esia:{oid}", target.id))?;
+    super::expect_own_account(&call, &target)?;
+    call.context.audit.note_sign_in(
+        Holder::Operator.name(),
+        &id,
+        &format!("sign-in {} esia:{oid}", target.id),
+    )?;
     let command = Command::SignInByEsia(Box::new(sign_in));
-    let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
+    let (_, meta) = call.with_request(request).command_to::<Account>(target, command).await?;
     Ok(v1::SignInByEsiaResponse { meta, session: format!("{}.{id}.{secret}", Holder::Operator.name()) })
 }
 
 async fn link_esia(
-    (backend, esia_state): (Arc<NodeBackend>, Arc<EsiaState>),
-    context: CallContext,
+    call: NodeCall,
+    esia_state: Arc<EsiaState>,
     mut message: v1::LinkEsiaRequest,
-) -> Result<v1::LinkEsiaResponse, Failure> {
+) -> Result<v1::LinkEsiaResponse> {
     let (code, password) = (std::mem::take(&mut message.code), std::mem::take(&mut message.password));
     let meta = message.meta.take();
-    let request = WriteRequest::of(&context, meta, &message)?;
-    let (holder, id) = own_account(&context)?;
+    let request = WriteRequest::of(&call.context, meta, &message)?;
+    let (holder, id) = own_account(&call.context)?;
     let target = target(holder, &id);
     // The password is checked first, so that a typo does not spend the single-use code.
-    backend.read_barrier(&context, None).await?;
-    let attempt = esia_state.accounts.attempt(&backend, &context, &target, super::Claimant::Holder).await?;
+    call.read_barrier(None).await?;
+    let attempt = esia_state.accounts.attempt(&call, &target, super::Claimant::Holder).await?;
     let record = attempt.verify(&password).await?.0.number;
     drop(attempt);
-    let oid = esia_state.resolve_oid(&backend, &context, &target.id, code).await?;
-    expect_oid_free(&backend, &context, oid, &id).await?;
+    let oid = esia_state.resolve_oid(&call, &target.id, code).await?;
+    expect_oid_free(&call, oid, &id).await?;
     let command = Command::LinkEsia { record, oid };
-    let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
+    let (_, meta) = call.with_request(request).command_to::<Account>(target, command).await?;
     Ok(v1::LinkEsiaResponse { meta })
 }
 
-async fn set_esia_link(
-    backend: Arc<NodeBackend>,
-    context: CallContext,
-    request: WriteRequest,
-    message: v1::SetEsiaLinkRequest,
-) -> Result<v1::SetEsiaLinkResponse, Failure> {
+async fn set_esia_link(call: NodeWrite, message: v1::SetEsiaLinkRequest) -> Result<v1::SetEsiaLinkResponse> {
     expect_code("id", &message.id, 64).map_err(Failure::Refused)?;
-    let id = canonical_id(&backend, Holder::Operator, message.id);
+    let id = canonical_id(&call, Holder::Operator, message.id);
     if message.oid != 0 {
         // Only administrators and auditors may learn which oids are linked.
-        backend.expect_admin_or_auditor(&context)?;
-        expect_oid_free(&backend, &context, message.oid, &id).await?;
+        call.expect_admin_or_auditor()?;
+        expect_oid_free(&call, message.oid, &id).await?;
     }
     let (target, command) = (target(Holder::Operator, &id), Command::SetEsiaLink { oid: message.oid });
-    let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
+    let (_, meta) = call.command_to::<Account>(target, command).await?;
     Ok(v1::SetEsiaLinkResponse { meta })
 }
