@@ -16,6 +16,55 @@ use prost_types::Timestamp;
 
 pub type Converted<T> = Result<T, Failure>;
 
+/// A domain enum that the contract has too. `wire_enum!` implements it.
+pub trait WireEnum: Sized {
+    fn to_number(&self) -> i32;
+    /// Returns `None` if the number stands for no domain value.
+    fn from_number(number: i32) -> Option<Self>;
+}
+
+/// An absent value is the unspecified one.
+impl<T: WireEnum> WireEnum for Option<T> {
+    fn to_number(&self) -> i32 {
+        self.as_ref().map_or(0, T::to_number)
+    }
+
+    fn from_number(number: i32) -> Option<Self> {
+        if number == 0 { Some(None) } else { T::from_number(number).map(Some) }
+    }
+}
+
+/// Pairs the variants of a domain enum with those of the same names in a protobuf enum. It does not compile if it
+/// omits a variant of either.
+///
+/// The unspecified value is invalid, unless a clause follows the list: `Unspecified = A` pairs it with `A` in both
+/// directions, and `Unspecified => A` only reads it as the listed variant `A`.
+macro_rules! wire_enum {
+    (@unspecified) => { None };
+    (@unspecified $variant:ident) => { Some(Self::$variant) };
+    (
+        $own:ty = $wire:ty { $($variant:ident),+ $(,)? }
+        $(, Unspecified = $zero:ident)? $(, Unspecified => $default:ident)?
+    ) => {
+        impl $crate::wire::WireEnum for $own {
+            fn to_number(&self) -> i32 {
+                match self {
+                    $(Self::$variant => <$wire>::$variant.into(),)+
+                    $(Self::$zero => 0,)?
+                }
+            }
+
+            fn from_number(number: i32) -> Option<Self> {
+                match <$wire>::try_from(number).ok()? {
+                    $(<$wire>::$variant => Some(Self::$variant),)+
+                    <$wire>::Unspecified => wire_enum!(@unspecified $($zero)? $($default)?),
+                }
+            }
+        }
+    };
+}
+pub(crate) use wire_enum;
+
 /// Converts milliseconds since the Unix epoch into a protobuf timestamp.
 pub fn timestamp(ms: i64) -> Option<Timestamp> {
     let nanos = i32::try_from(ms.rem_euclid(1_000)).unwrap_or_default() * 1_000_000;
@@ -71,29 +120,23 @@ pub fn actor(principal: &Principal, workstation: &str, window: &str) -> Option<v
 }
 
 pub fn term_from(path: &str, term: &v1::Term) -> Converted<Term> {
-    let kind = match v1::DayKind::try_from(term.kind) {
-        Ok(v1::DayKind::Working) => DayKind::Working,
-        Ok(v1::DayKind::Calendar) => DayKind::Calendar,
-        Ok(v1::DayKind::Unspecified) | Err(_) => {
-            return Err(Failure::field(
-                &format!("{path}.kind"),
-                "ожидается DAY_KIND_WORKING или DAY_KIND_CALENDAR",
-                "expected DAY_KIND_WORKING or DAY_KIND_CALENDAR",
-            ));
-        }
-    };
+    let kind = DayKind::from_number(term.kind).ok_or_else(|| {
+        Failure::field(
+            &format!("{path}.kind"),
+            "ожидается DAY_KIND_WORKING или DAY_KIND_CALENDAR",
+            "expected DAY_KIND_WORKING or DAY_KIND_CALENDAR",
+        )
+    })?;
     let days = u16::try_from(term.days).map_err(|_| {
         Failure::field(&format!("{path}.days"), "ожидается не более 65535", "expected at most 65535")
     })?;
     Ok(Term { days, kind })
 }
 
+wire_enum! { DayKind = v1::DayKind { Working, Calendar } }
+
 pub fn term(term: &Term) -> v1::Term {
-    let kind = match term.kind {
-        DayKind::Working => v1::DayKind::Working,
-        DayKind::Calendar => v1::DayKind::Calendar,
-    };
-    v1::Term { days: u32::from(term.days), kind: kind.into() }
+    v1::Term { days: u32::from(term.days), kind: to_wire(&term.kind) }
 }
 
 /// Returns the error for an enum field whose value the contract does not name.
@@ -101,18 +144,13 @@ pub fn invalid_enum(path: &str) -> Failure {
     Failure::field(path, "выберите одно из значений", "expected one of the values that the contract names")
 }
 
-/// Looks up the domain value of a protobuf enum number in `pairs`.
-pub fn from_wire<W: Copy + Into<i32>, D: Copy>(path: &str, pairs: &[(W, D)], number: i32) -> Converted<D> {
-    pairs
-        .iter()
-        .find(|(wire, _)| (*wire).into() == number)
-        .map(|(_, own)| *own)
-        .ok_or_else(|| invalid_enum(path))
+/// Converts a protobuf enum number, or returns the error for the field at `path`.
+pub fn from_wire<T: WireEnum>(path: &str, number: i32) -> Converted<T> {
+    T::from_number(number).ok_or_else(|| invalid_enum(path))
 }
 
-/// Looks up the protobuf enum number of a domain value in `pairs`.
-pub fn to_wire<W: Copy + Into<i32>, D: PartialEq>(pairs: &[(W, D)], value: &D) -> i32 {
-    pairs.iter().find(|(_, own)| own == value).map_or(0, |(wire, _)| (*wire).into())
+pub fn to_wire(value: &impl WireEnum) -> i32 {
+    value.to_number()
 }
 
 pub fn deadline(deadline: Deadline, passed: bool) -> v1::Deadline {
@@ -140,29 +178,17 @@ pub fn file_ref(file: &FileRef) -> v1::FileRef {
     }
 }
 
-pub fn state(state: State) -> v1::CaseState {
-    match state {
-        State::Unopened => v1::CaseState::Unspecified,
-        State::Draft => v1::CaseState::Draft,
-        State::Accepted => v1::CaseState::Accepted,
-        State::Interagency => v1::CaseState::Interagency,
-        State::AtAuthority => v1::CaseState::AtAuthority,
-        State::Suspended => v1::CaseState::Suspended,
-        State::ResultReceived => v1::CaseState::ResultReceived,
-        State::Refused => v1::CaseState::Refused,
-        State::ReadyForIssue => v1::CaseState::ReadyForIssue,
-        State::Issued => v1::CaseState::Issued,
-        State::Withdrawn => v1::CaseState::Withdrawn,
-        State::Unclaimed => v1::CaseState::Unclaimed,
-        State::Archived => v1::CaseState::Archived,
-    }
+wire_enum! {
+    State = v1::CaseState {
+        Draft, Accepted, Interagency, AtAuthority, Suspended, ResultReceived, Refused, ReadyForIssue, Issued,
+        Withdrawn, Unclaimed, Archived,
+    }, Unspecified = Unopened
 }
 
 /// Converts a protobuf case state. Returns `None` for the unspecified value.
 pub fn state_from(path: &str, value: i32) -> Converted<Option<State>> {
-    let wire = v1::CaseState::try_from(value)
-        .map_err(|_| Failure::field(path, "неизвестное состояние", "expected a state of CaseState"))?;
-    Ok(State::ALL.into_iter().find(|one| state(*one) == wire))
+    Option::from_number(value)
+        .ok_or_else(|| Failure::field(path, "неизвестное состояние", "expected a state of CaseState"))
 }
 
 pub fn ticket(ticket: &TicketRef) -> v1::TicketRef {
@@ -177,6 +203,18 @@ pub fn ticket_from(path: &str, ticket: v1::TicketRef) -> Converted<TicketRef> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use okno_domain::account::Holder;
+
+    #[test]
+    fn the_unspecified_value_means_what_its_enum_declares() {
+        assert_eq!(from_wire::<DayKind>("kind", 0), Err(invalid_enum("kind")));
+        assert_eq!(from_wire::<Option<DayKind>>("kind", 0), Ok(None));
+        assert_eq!(from_wire::<Option<DayKind>>("kind", 99), Err(invalid_enum("kind")));
+        assert_eq!(from_wire("kind", 0), Ok(Holder::Operator));
+        assert_eq!(to_wire(&Holder::Operator), i32::from(v1::AccountKind::Operator));
+        assert_eq!(to_wire(&State::Unopened), 0);
+        assert_eq!(state_from("state", 0), Ok(None));
+    }
 
     #[test]
     fn dates_are_of_the_contract_or_as_people_write_them() {

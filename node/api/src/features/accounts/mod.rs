@@ -23,7 +23,7 @@ use crate::{
     rpc::Routes,
     sessions::{Sessions, session_id},
     web::settings::WebSection,
-    wire::timestamp,
+    wire::{WireEnum, timestamp, to_wire, wire_enum},
 };
 use okno_domain::{
     account::{Account, Command, Holder, SignIn, account_id},
@@ -46,23 +46,10 @@ const TOUCHES_PER_IDLE: i64 = 20;
 const INTERNAL_COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 
 fn holder_of(kind: i32) -> Result<Holder> {
-    Ok(match v1::AccountKind::try_from(kind) {
-        Ok(v1::AccountKind::Unspecified | v1::AccountKind::Operator) => Holder::Operator,
-        Ok(v1::AccountKind::Workstation) => Holder::Workstation,
-        Ok(v1::AccountKind::Kiosk) => Holder::Kiosk,
-        Ok(v1::AccountKind::Board) => Holder::Board,
-        Err(_) => return Err(Failure::field("kind", "неизвестный вид", "unknown kind")),
-    })
+    Holder::from_number(kind).ok_or_else(|| Failure::field("kind", "неизвестный вид", "unknown kind"))
 }
 
-fn kind_of(holder: Holder) -> v1::AccountKind {
-    match holder {
-        Holder::Operator => v1::AccountKind::Operator,
-        Holder::Workstation => v1::AccountKind::Workstation,
-        Holder::Kiosk => v1::AccountKind::Kiosk,
-        Holder::Board => v1::AccountKind::Board,
-    }
-}
+wire_enum! { Holder = v1::AccountKind { Operator, Workstation, Kiosk, Board }, Unspecified => Operator }
 
 /// Returns an account id as the directory spells it. A person's id is normalized, because people and phone
 /// keyboards often capitalize its first letter.
@@ -519,7 +506,7 @@ async fn list_accounts(call: NodeRead, message: v1::ListAccountsRequest) -> Resu
 /// window of a person or device.
 fn session_info(directory: &Directory, holder: Holder, id: &str) -> v1::GetSessionResponse {
     let mut response =
-        v1::GetSessionResponse { kind: kind_of(holder).into(), id: id.to_owned(), ..Default::default() };
+        v1::GetSessionResponse { kind: to_wire(&holder), id: id.to_owned(), ..Default::default() };
     match holder {
         Holder::Operator => {
             if let Some(person) = directory.person(id) {
@@ -549,7 +536,7 @@ fn account_view(account: &Account, now: i64) -> Option<v1::Account> {
     let head = account.head();
     let open = || account.sessions().filter(|session| session.is_open(now));
     Some(v1::Account {
-        kind: kind_of(holder).into(),
+        kind: to_wire(&holder),
         id: id.to_owned(),
         second_factor: head.second_factor,
         password_due: head.first,

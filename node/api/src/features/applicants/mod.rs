@@ -14,7 +14,7 @@ use crate::{
     lookup::case_unknown,
     rpc::Routes,
     sessions::now_ms,
-    wire::{self, date, timestamp},
+    wire::{date, timestamp, to_wire},
 };
 use okno_domain::{
     case::{Case, State},
@@ -162,7 +162,7 @@ fn history(case: &Case) -> Vec<v1::ProgressEntry> {
     let elsewhere = case.applicant_state() != case.state();
     case.steps()
         .filter(|step| step.from != step.to && !(elsewhere && step.to == State::ReadyForIssue))
-        .map(|step| v1::ProgressEntry { state: wire::state(step.to).into(), at: timestamp(step.stamp.at_ms) })
+        .map(|step| v1::ProgressEntry { state: to_wire(&step.to), at: timestamp(step.stamp.at_ms) })
         .collect()
 }
 
@@ -199,7 +199,7 @@ async fn get_progress(
         meta,
         number: number.to_string(),
         service_name: displayed.service_name,
-        state: wire::state(case.applicant_state()).into(),
+        state: to_wire(&case.applicant_state()),
         collect_in: issuer.map(|issuer| format!("{}, {}", issuer.name, issuer.address)).unwrap_or_default(),
         deadline: displayed.deadline,
         suspended_until: displayed.suspension.map(|suspension| suspension.until).unwrap_or_default(),

@@ -4,10 +4,10 @@ use super::{fee, people};
 use crate::{
     access::grants::Outsider,
     failure::{Failure, Language},
-    features::{catalogue::convert::ROUTES, correspondence::convert::addressee_from},
+    features::correspondence::convert::addressee_from,
     wire::{
-        Converted, actor, date_text, from_wire, required, state, term_from, ticket, ticket_from, timestamp,
-        to_wire,
+        Converted, WireEnum, actor, date_text, from_wire, required, term_from, ticket, ticket_from,
+        timestamp, to_wire, wire_enum,
     },
 };
 use okno_domain::case::ledger::custody::Holder;
@@ -21,11 +21,7 @@ use okno_domain::{
 };
 use okno_proto::v1;
 
-const HANDLINGS: [(v1::DocumentHandling, DocumentHandling); 3] = [
-    (v1::DocumentHandling::Unspecified, DocumentHandling::Taken),
-    (v1::DocumentHandling::OriginalAndCopy, DocumentHandling::OriginalAndCopy),
-    (v1::DocumentHandling::Shown, DocumentHandling::Shown),
-];
+wire_enum! { DocumentHandling = v1::DocumentHandling { OriginalAndCopy, Shown }, Unspecified = Taken }
 
 /// Converts everything in the request except its answers, which need the service's form.
 pub fn open_from(request: v1::OpenCaseRequest) -> Converted<Opening> {
@@ -39,18 +35,14 @@ pub fn open_from(request: v1::OpenCaseRequest) -> Converted<Opening> {
 }
 
 pub fn form_from(form: i32, handling: i32) -> Converted<(DocumentForm, DocumentHandling)> {
-    let form = match v1::DocumentForm::try_from(form) {
-        Ok(v1::DocumentForm::Original) => DocumentForm::Original,
-        Ok(v1::DocumentForm::Copy) => DocumentForm::Copy,
-        Ok(v1::DocumentForm::Unspecified) | Err(_) => {
-            return Err(Failure::field(
-                "form",
-                "ожидается DOCUMENT_FORM_ORIGINAL или DOCUMENT_FORM_COPY",
-                "expected DOCUMENT_FORM_ORIGINAL or DOCUMENT_FORM_COPY",
-            ));
-        }
-    };
-    Ok((form, from_wire("handling", &HANDLINGS, handling)?))
+    let form = DocumentForm::from_number(form).ok_or_else(|| {
+        Failure::field(
+            "form",
+            "ожидается DOCUMENT_FORM_ORIGINAL или DOCUMENT_FORM_COPY",
+            "expected DOCUMENT_FORM_ORIGINAL or DOCUMENT_FORM_COPY",
+        )
+    })?;
+    Ok((form, from_wire("handling", handling)?))
 }
 
 pub fn add_document_from(request: v1::AddDocumentRequest) -> Converted<Command> {
@@ -165,7 +157,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
             .map(|service| service.name.of(language == Language::English).to_owned())
             .unwrap_or_default(),
         catalogue_version: root.due.as_ref().map_or(0, |due| due.catalogue_version),
-        state: state(case.state()).into(),
+        state: to_wire(&case.state()),
         applicants: case.applicants().map(people::applicant).collect(),
         location: super::convert::location(case),
         documents: case.documents().map(|one| document(case, one)).collect(),
@@ -206,7 +198,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
         warnings: root.warnings.clone(),
         number: number(case),
         receipt_code: case.head().public_number().map(|_| case.receipt_code()).unwrap_or_default(),
-        route: case.edition().map_or(0, |edition| to_wire(&ROUTES, &edition.route)),
+        route: case.edition().map_or(0, |edition| to_wire(&edition.route)),
         edition: case.edition().map_or(0, |edition| edition.number),
         has_answers: case.answers().is_some(),
         fee: case.fee(catalogue).map(|own| fee::fee(own, case.paid_kopecks())),
@@ -269,7 +261,7 @@ pub fn summary(case: &Case) -> v1::CaseSummary {
         case_id: case.id().to_owned(),
         office: root.office.clone(),
         service: root.service.clone(),
-        state: state(case.state()).into(),
+        state: to_wire(&case.state()),
         applicant: case.applicants().next().map(|applicant| applicant.display_name()).unwrap_or_default(),
         documents: u32::try_from(case.documents().len()).unwrap_or(u32::MAX),
         old_number: case.old_number().to_owned(),
@@ -290,8 +282,8 @@ fn step_record(case: &Case, step: &okno_domain::case::StepRecord) -> v1::StepRec
     v1::StepRecord {
         number: step.number,
         step: step.step.name().to_owned(),
-        from: state(step.from).into(),
-        to: state(step.to).into(),
+        from: to_wire(&step.from),
+        to: to_wire(&step.to),
         time: timestamp(step.stamp.at_ms),
         actor: stamp_actor(&step.stamp),
         note: owner.map(|one| format!("{}. Получатель: ", one.name())).unwrap_or_default()
@@ -304,22 +296,20 @@ pub fn number(case: &Case) -> String {
     case.head().public_number().map(|number| number.to_string()).unwrap_or_default()
 }
 
+wire_enum! { DocumentForm = v1::DocumentForm { Original, Copy } }
+
 fn document(case: &Case, document: &okno_domain::case::Document) -> v1::Document {
-    let form = match document.form {
-        DocumentForm::Original => v1::DocumentForm::Original,
-        DocumentForm::Copy => v1::DocumentForm::Copy,
-    };
     v1::Document {
         number: document.number,
         superseded: case.is_superseded(document),
         kind: document.effective_kind().to_owned(),
-        form: form.into(),
+        form: to_wire(&document.form),
         sheets: document.sheets,
         reference: document.reference.clone(),
         note: document.note.clone(),
         added_at: timestamp(document.added_ms),
         added_by: actor(&document.added_by, "", ""),
-        handling: to_wire(&HANDLINGS, &document.handling),
+        handling: to_wire(&document.handling),
     }
 }
 
@@ -388,7 +378,7 @@ fn derived(case: &Case) -> DerivedFields {
     match &case.head().life {
         Lifecycle::Suspended(suspension) => {
             derived.suspension = Some(v1::Suspension {
-                from: state(suspension.from).into(),
+                from: to_wire(&suspension.from),
                 reason: suspension.reason.clone(),
                 since: suspension.since.to_string(),
                 until: date_text(suspension.until),
@@ -588,7 +578,7 @@ mod tests {
     #[test]
     fn every_state_converts_both_ways() {
         for one in State::ALL {
-            assert_eq!(state_from("state", state(one).into()), Ok(Some(one)));
+            assert_eq!(state_from("state", to_wire(&one)), Ok(Some(one)));
         }
         assert_eq!(state_from("state", 0), Ok(None));
         assert!(state_from("state", 99).is_err());

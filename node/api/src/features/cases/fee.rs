@@ -7,6 +7,7 @@ use crate::{
     failure::{Failure, Language, Result},
     lookup::case_ref,
     preview::as_caller,
+    wire::{to_wire, wire_enum},
 };
 use okno_client::money::roubles;
 use okno_domain::{
@@ -150,19 +151,13 @@ fn reference_from(text: &str) -> String {
     if okno_domain::validators::uin(&digits).is_ok() { digits } else { typed::line(text) }
 }
 
+wire_enum! { FeeStatus = v1::FeeStatus { Unknown, Unassessed, Due, Exempt, Paid, Unchecked } }
+
 pub(super) fn fee(fee: CaseFee, paid_kopecks: u64) -> v1::CaseFee {
-    let status = match fee.status {
-        FeeStatus::Unknown => v1::FeeStatus::Unknown,
-        FeeStatus::Unassessed => v1::FeeStatus::Unassessed,
-        FeeStatus::Due => v1::FeeStatus::Due,
-        FeeStatus::Exempt => v1::FeeStatus::Exempt,
-        FeeStatus::Paid => v1::FeeStatus::Paid,
-        FeeStatus::Unchecked => v1::FeeStatus::Unchecked,
-    };
     v1::CaseFee {
         kopecks: fee.kopecks,
         exemption: fee.exemption,
-        status: status.into(),
+        status: to_wire(&fee.status),
         reference: fee.reference,
         paid_kopecks,
     }

@@ -20,7 +20,7 @@ use crate::{
     lookup::case_ref,
     paging::{cursor_bytes, cursor_from},
     rpc::Routes,
-    wire::{self, date_opt, required},
+    wire::{self, date_opt, required, to_wire},
 };
 use okno_domain::{
     case::{Advanced, Case, Command, Opening, Reply},
@@ -174,7 +174,7 @@ async fn open_case(call: WriteCall, mut message: v1::OpenCaseRequest) -> Result<
     match outcome? {
         (Reply::Opened { state, mut warnings }, meta) => {
             warnings.extend(people::doubts(&applicants));
-            Ok(v1::OpenCaseResponse { meta, case_id: id, state: wire::state(state).into(), warnings })
+            Ok(v1::OpenCaseResponse { meta, case_id: id, state: to_wire(&state), warnings })
         }
         _ => Err(unexpected_reply()),
     }
@@ -372,7 +372,7 @@ fn advanced_response(advanced: Advanced, meta: Option<v1::WriteMeta>) -> v1::Adv
     });
     v1::AdvanceCaseResponse {
         meta,
-        state: wire::state(advanced.state).into(),
+        state: to_wire(&advanced.state),
         deadline,
         interagency_number: advanced.request,
         step_number: advanced.step,

@@ -2,26 +2,19 @@
 
 use crate::{
     failure::Failure,
-    wire::{Converted, date_opt, date_text, from_wire, to_wire},
+    wire::{Converted, date_opt, date_text, from_wire, to_wire, wire_enum},
 };
 use okno_application::{countries, typed as shared};
 use okno_domain::{people as domain, typed};
 use okno_proto::v1;
 use std::sync::Arc;
 
-const SEXES: [(v1::Sex, Option<domain::Sex>); 3] = [
-    (v1::Sex::Unspecified, None),
-    (v1::Sex::Male, Some(domain::Sex::Male)),
-    (v1::Sex::Female, Some(domain::Sex::Female)),
-];
-/// An attorney is sent under the first of its two values.
-const BASES: [(v1::RepresentationBasis, domain::RepresentationBasis); 5] = [
-    (v1::RepresentationBasis::Attorney, domain::RepresentationBasis::Attorney),
-    (v1::RepresentationBasis::Unspecified, domain::RepresentationBasis::Attorney),
-    (v1::RepresentationBasis::Parent, domain::RepresentationBasis::Parent),
-    (v1::RepresentationBasis::Guardian, domain::RepresentationBasis::Guardian),
-    (v1::RepresentationBasis::Director, domain::RepresentationBasis::Director),
-];
+wire_enum! { domain::Sex = v1::Sex { Male, Female } }
+wire_enum! {
+    domain::RepresentationBasis = v1::RepresentationBasis {
+        Attorney, Parent, Guardian, Director,
+    }, Unspecified => Attorney
+}
 
 /// Converts the applicants of a case from protobuf.
 pub fn applicants_from(applicants: Vec<v1::Applicant>) -> Converted<Vec<Arc<domain::Applicant>>> {
@@ -51,7 +44,7 @@ pub fn applicant_from(path: &str, applicant: v1::Applicant) -> Converted<domain:
             birth_place: typed::line(&person.birth_place),
             identity: identity_from(&format!("{path}.person.identity"), person.identity)?,
             contact: contact_from(person.contact),
-            sex: from_wire(&format!("{path}.person.sex"), &SEXES, person.sex)?,
+            sex: from_wire(&format!("{path}.person.sex"), person.sex)?,
             role,
         }),
         Kind::ForeignPerson(person) => domain::Applicant::ForeignPerson(domain::ForeignPerson {
@@ -62,7 +55,7 @@ pub fn applicant_from(path: &str, applicant: v1::Applicant) -> Converted<domain:
             identity: identity_from(&format!("{path}.foreign_person.identity"), person.identity)?,
             snils: typed::separated(shared::optional(&person.snils)),
             contact: contact_from(person.contact),
-            sex: from_wire(&format!("{path}.foreign_person.sex"), &SEXES, person.sex)?,
+            sex: from_wire(&format!("{path}.foreign_person.sex"), person.sex)?,
             role,
         }),
         Kind::SoleTrader(trader) => domain::Applicant::SoleTrader(domain::SoleTrader {
@@ -109,7 +102,7 @@ pub fn applicant_from(path: &str, applicant: v1::Applicant) -> Converted<domain:
                 authority: authority_from(&format!("{path}.authority"), one.authority)?,
                 contact: contact_from(one.contact),
                 principal: Box::new(principal.with_role("")),
-                basis: from_wire(&format!("{path}.basis"), &BASES, one.basis)?,
+                basis: from_wire(&format!("{path}.basis"), one.basis)?,
                 role,
             })
         }
@@ -127,7 +120,7 @@ pub fn applicant(applicant: &domain::Applicant) -> v1::Applicant {
             birth_place: person.birth_place.clone(),
             identity: identity(person.identity.as_ref()),
             contact: contact(&person.contact),
-            sex: to_wire(&SEXES, &person.sex),
+            sex: to_wire(&person.sex),
         }),
         domain::Applicant::ForeignPerson(person) => Kind::ForeignPerson(v1::ForeignPerson {
             name: name(&person.name),
@@ -137,7 +130,7 @@ pub fn applicant(applicant: &domain::Applicant) -> v1::Applicant {
             identity: identity(person.identity.as_ref()),
             snils: person.snils.clone(),
             contact: contact(&person.contact),
-            sex: to_wire(&SEXES, &person.sex),
+            sex: to_wire(&person.sex),
         }),
         domain::Applicant::SoleTrader(trader) => Kind::SoleTrader(v1::SoleTrader {
             name: name(&trader.name),
@@ -173,7 +166,7 @@ pub fn applicant(applicant: &domain::Applicant) -> v1::Applicant {
                 authority: authority(&one.authority),
                 contact: contact(&one.contact),
                 principal: Some(Box::new(self::applicant(&one.principal))),
-                basis: to_wire(&BASES, &one.basis),
+                basis: to_wire(&one.basis),
             }))
         }
     };

@@ -7,7 +7,7 @@ use crate::{
     call::{Call, WriteCall},
     failure::{Failure, Result},
     lookup::case_ref,
-    wire,
+    wire::to_wire,
 };
 use okno_application::limits::{BATCH_MAX, CODE_MAX};
 use okno_domain::{
@@ -184,7 +184,7 @@ pub(super) async fn submit(
     Ok(v1::SubmitApplicationResponse {
         meta,
         case_id: target.id,
-        state: wire::state(state).into(),
+        state: to_wire(&state),
         document_numbers: documents,
         warnings,
     })

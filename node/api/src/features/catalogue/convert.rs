@@ -2,7 +2,7 @@
 
 use crate::{
     failure::Failure,
-    wire::{date_text, term, to_wire},
+    wire::{date_text, term, to_wire, wire_enum},
 };
 use jiff::civil::Date;
 use okno_application::{
@@ -15,32 +15,12 @@ use okno_domain::catalogue::{
 };
 use okno_proto::v1;
 
-pub(super) const RECEIVERS: [(v1::ReceiverKind, ReceiverKind); 5] = [
-    (v1::ReceiverKind::Person, ReceiverKind::Person),
-    (v1::ReceiverKind::NonCitizen, ReceiverKind::NonCitizen),
-    (v1::ReceiverKind::SoleTrader, ReceiverKind::SoleTrader),
-    (v1::ReceiverKind::LegalEntity, ReceiverKind::LegalEntity),
-    (v1::ReceiverKind::ForeignLegalEntity, ReceiverKind::ForeignLegalEntity),
-];
-pub(super) const NEEDS: [(v1::DocumentNeed, DocumentNeed); 3] = [
-    (v1::DocumentNeed::Required, DocumentNeed::Required),
-    (v1::DocumentNeed::WhenApplies, DocumentNeed::WhenApplies),
-    (v1::DocumentNeed::Interagency, DocumentNeed::Interagency),
-];
-pub(super) const PRESENTATIONS: [(v1::DocumentPresentation, DocumentForm); 4] = [
-    (v1::DocumentPresentation::Original, DocumentForm::Original),
-    (v1::DocumentPresentation::Copy, DocumentForm::Copy),
-    (v1::DocumentPresentation::OriginalAndCopy, DocumentForm::OriginalAndCopy),
-    (v1::DocumentPresentation::Any, DocumentForm::Any),
-];
-pub(crate) const ROUTES: [(v1::Route, Route); 6] = [
-    (v1::Route::Authority, Route::Authority),
-    (v1::Route::IssuedByAuthority, Route::IssuedByAuthority),
-    (v1::Route::Centre, Route::Centre),
-    (v1::Route::OnTheSpot, Route::OnTheSpot),
-    (v1::Route::Automatic, Route::Automatic),
-    (v1::Route::ResultOnly, Route::ResultOnly),
-];
+wire_enum! {
+    ReceiverKind = v1::ReceiverKind { Person, NonCitizen, SoleTrader, LegalEntity, ForeignLegalEntity }
+}
+wire_enum! { DocumentNeed = v1::DocumentNeed { Required, WhenApplies, Interagency } }
+wire_enum! { DocumentForm = v1::DocumentPresentation { Original, Copy, OriginalAndCopy, Any } }
+wire_enum! { Route = v1::Route { Authority, IssuedByAuthority, Centre, OnTheSpot, Automatic, ResultOnly } }
 
 fn text(text: &Text) -> Option<v1::Text> {
     Some(v1::Text { ru: text.ru.clone(), en: text.en.clone() })
@@ -79,7 +59,7 @@ pub(super) fn authority(authority: &Authority) -> v1::Authority {
 }
 
 fn receivers(service: &Service) -> Vec<i32> {
-    service.receivers.iter().map(|kind| to_wire(&RECEIVERS, kind)).collect()
+    service.receivers.iter().map(to_wire).collect()
 }
 
 fn short_name(service: &Service) -> Option<v1::Text> {
@@ -158,7 +138,7 @@ pub(super) fn summary(latest: &Service, catalogue: &Catalogue, today: Date) -> v
         situations: service.details.situations.clone(),
         offices: service.details.offices.clone(),
         receivers: receivers(service),
-        route: to_wire(&ROUTES, &service.details.route),
+        route: to_wire(&service.details.route),
     }
 }
 
@@ -190,8 +170,8 @@ pub fn service(service: &Service, catalogue: &Catalogue) -> v1::Service {
                 code: document.code.clone(),
                 name: text(&document.name),
                 set: document.set.name().to_owned(),
-                need: to_wire(&NEEDS, &document.need),
-                presentation: to_wire(&PRESENTATIONS, &document.form),
+                need: to_wire(&document.need),
+                presentation: to_wire(&document.form),
                 returned: details.returned_documents.contains(&document.code),
             })
             .collect(),
@@ -221,7 +201,7 @@ pub fn service(service: &Service, catalogue: &Catalogue) -> v1::Service {
         acceptance_grounds: grounds(&details.acceptance_grounds),
         refusal_grounds: grounds(&details.refusal_grounds),
         transfer: details.transfer.as_ref().map(term),
-        route: to_wire(&ROUTES, &details.route),
+        route: to_wire(&details.route),
         roles: roles.collect(),
         edition: details.edition,
         in_force_from: date_text(details.in_force_from),

@@ -1,14 +1,13 @@
 //! Converts the definitions of services from protobuf, and normalizes what people typed into them.
 
-use super::convert::{NEEDS, PRESENTATIONS, RECEIVERS, ROUTES};
-use crate::wire::from_wire;
+use crate::wire::WireEnum;
 use jiff::civil::Date;
 use okno_application::{Form, rules::Rule};
 use okno_domain::{
     catalogue::{
-        Authority, Catalogue, DayKind, DocumentKind, Expected, Fee, FeeExemption, FeePayee, Ground, InSet,
-        PartyRole, Publication, Route, Service, ServiceDetails, ServiceProblem, Source, Storage,
-        SuspensionReason, Term, Text, form_problem,
+        Authority, Catalogue, DayKind, DocumentForm, DocumentKind, DocumentNeed, Expected, Fee, FeeExemption,
+        FeePayee, Ground, InSet, PartyRole, Publication, ReceiverKind, Route, Service, ServiceDetails,
+        ServiceProblem, Source, Storage, SuspensionReason, Term, Text, form_problem,
     },
     typed,
 };
@@ -192,10 +191,10 @@ impl Reader {
         self.problem(field, "Выберите одно из значений", "Choose one of the values");
     }
 
-    fn choice<W: Copy + Into<i32>, D: Copy>(&mut self, field: &str, pairs: &[(W, D)], number: i32) -> D {
-        from_wire(field, pairs, number).unwrap_or_else(|_| {
+    fn choice<T: WireEnum>(&mut self, field: &str, fallback: T, number: i32) -> T {
+        T::from_number(number).unwrap_or_else(|| {
             self.not_chosen(field);
-            pairs[0].1
+            fallback
         })
     }
 
@@ -209,10 +208,9 @@ impl Reader {
     }
 
     fn term(&mut self, field: &str, term: &v1::Term) -> Term {
-        let kinds = [(v1::DayKind::Working, DayKind::Working), (v1::DayKind::Calendar, DayKind::Calendar)];
         // The domain refuses a term that is too long.
         let days = u16::try_from(term.days).unwrap_or(u16::MAX);
-        Term { days, kind: self.choice(&format!("{field}.kind"), &kinds, term.kind) }
+        Term { days, kind: self.choice(&format!("{field}.kind"), DayKind::Working, term.kind) }
     }
 
     fn required_term(&mut self, field: &str, term: Option<&v1::Term>) -> Term {
@@ -244,8 +242,12 @@ impl Reader {
         DocumentKind {
             code: code(&document.code),
             name: text(document.name.as_ref()),
-            need: self.choice(&format!("{field}.need"), &NEEDS, document.need),
-            form: self.choice(&format!("{field}.presentation"), &PRESENTATIONS, document.presentation),
+            need: self.choice(&format!("{field}.need"), DocumentNeed::Required, document.need),
+            form: self.choice(
+                &format!("{field}.presentation"),
+                DocumentForm::Original,
+                document.presentation,
+            ),
             set: set.unwrap_or_default(),
         }
     }
@@ -278,7 +280,11 @@ impl Reader {
             registry_ids: distinct(&service.registry_ids, line),
             offices: distinct(&service.offices, code),
             department: line(&service.department),
-            route: if unspecified { Route::Authority } else { self.choice("route", &ROUTES, service.route) },
+            route: if unspecified {
+                Route::Authority
+            } else {
+                self.choice("route", Route::Authority, service.route)
+            },
             roles: service.roles.iter().map(role).collect(),
             fee: service.fee.as_ref().map(fee),
             acceptance_grounds: grounds(&service.acceptance_grounds),
@@ -309,7 +315,7 @@ impl Reader {
             receivers: service
                 .receivers
                 .iter()
-                .map(|kind| self.choice("receivers", &RECEIVERS, *kind))
+                .map(|kind| self.choice("receivers", ReceiverKind::Person, *kind))
                 .collect(),
             representative: service.representative,
             documents: documents

@@ -3,7 +3,7 @@
 
 use crate::{
     failure::{Failure, Language},
-    wire::{Converted, required, timestamp},
+    wire::{Converted, required, timestamp, to_wire, wire_enum},
 };
 use bytes::Bytes;
 use okno_domain::{
@@ -278,13 +278,7 @@ pub fn result(settled: Settled) -> v1::VerdictResult {
     v1::VerdictResult { message_id: settled.id, reason: settled.reason, withdrawn: settled.withdrawn }
 }
 
-pub fn mode(mode: Mode) -> v1::ChannelMode {
-    match mode {
-        Mode::Open => v1::ChannelMode::Open,
-        Mode::Paused => v1::ChannelMode::Paused,
-        Mode::Draining => v1::ChannelMode::Draining,
-    }
-}
+wire_enum! { Mode = v1::ChannelMode { Open, Paused, Draining } }
 
 pub fn breaker(breaker: Breaker) -> v1::BreakerState {
     match breaker {
@@ -296,7 +290,7 @@ pub fn breaker(breaker: Breaker) -> v1::BreakerState {
 
 pub fn state(head: &ChannelHead, again_ms: Option<i64>) -> v1::ChannelState {
     v1::ChannelState {
-        mode: mode(head.root.mode).into(),
+        mode: to_wire(&head.root.mode),
         breaker: breaker(head.root.account.breaker).into(),
         again_at: again_ms.and_then(timestamp),
     }
@@ -312,7 +306,7 @@ pub fn stats(head: &ChannelHead, language: Language) -> v1::ChannelFigures {
     v1::ChannelFigures {
         channel: head.code.clone(),
         title: language.t(&title.ru, &title.en).to_owned(),
-        mode: mode(root.mode).into(),
+        mode: to_wire(&root.mode),
         mode_reason: root.mode_reason.clone(),
         mode_since: (root.mode_since_ms > 0).then(|| timestamp(root.mode_since_ms)).flatten(),
         breaker: breaker(root.account.breaker).into(),

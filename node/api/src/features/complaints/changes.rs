@@ -1,11 +1,11 @@
 //! Handlers that correct a complaint, change its attachments and record the sending of its answer.
 
-use super::{complaint_ref, convert};
+use super::complaint_ref;
 use crate::{
     call::NodeWrite,
     failure::{Failure, Result},
     features::scans::at_most,
-    wire::{date_opt, file_id},
+    wire::{date_opt, file_id, from_wire},
 };
 use okno_domain::{
     complaint::{ATTACHMENTS_MAX, Command, Complaint, Lodged, Recorded},
@@ -26,14 +26,14 @@ pub(super) async fn correct(
         office: old.office,
         complainant: message.complainant.as_deref().map_or(old.complainant, typed::line),
         contact: message.contact.as_deref().map_or(old.contact, trimmed),
-        ground: if message.ground == 0 { old.ground } else { convert::ground_from(message.ground)? },
+        ground: if message.ground == 0 { old.ground } else { from_wire("ground", message.ground)? },
         against: message.against.as_deref().map_or(old.against, typed::line),
         text: message.text.as_deref().map_or(old.text, trimmed),
         case: match &message.case {
             Some(case) => call.resolve_case(case).await?,
             None => old.case,
         },
-        respondent: convert::respondent_from(message.respondent)?.or(old.respondent),
+        respondent: from_wire::<Option<_>>("respondent", message.respondent)?.or(old.respondent),
     };
     let command = Command::Correct {
         lodged: Box::new(lodged),

@@ -2,7 +2,7 @@
 
 use crate::{
     failure::Failure,
-    wire::{Converted, actor, date_text, deadline, file_ref, from_wire, invalid_enum, timestamp, to_wire},
+    wire::{Converted, actor, date_text, deadline, file_ref, invalid_enum, timestamp, to_wire, wire_enum},
 };
 use okno_domain::{
     complaint::{
@@ -14,39 +14,14 @@ use okno_domain::{
 use okno_proto::v1;
 use okno_runtime::world::World;
 
-const GROUNDS: [(v1::ComplaintGround, Ground); 11] = [
-    (v1::ComplaintGround::RegistrationLate, Ground::RegistrationLate),
-    (v1::ComplaintGround::ServiceLate, Ground::ServiceLate),
-    (v1::ComplaintGround::ExtraDocuments, Ground::ExtraDocuments),
-    (v1::ComplaintGround::DocumentsRefused, Ground::DocumentsRefused),
-    (v1::ComplaintGround::ServiceRefused, Ground::ServiceRefused),
-    (v1::ComplaintGround::ExtraPayment, Ground::ExtraPayment),
-    (v1::ComplaintGround::CorrectionRefused, Ground::CorrectionRefused),
-    (v1::ComplaintGround::IssueWrong, Ground::IssueWrong),
-    (v1::ComplaintGround::Suspended, Ground::Suspended),
-    (v1::ComplaintGround::NewDemands, Ground::NewDemands),
-    (v1::ComplaintGround::Other, Ground::Other),
-];
-
-const RESPONDENTS: [(v1::ComplaintRespondent, Option<Respondent>); 5] = [
-    (v1::ComplaintRespondent::Unspecified, None),
-    (v1::ComplaintRespondent::Employee, Some(Respondent::Employee)),
-    (v1::ComplaintRespondent::Head, Some(Respondent::Head)),
-    (v1::ComplaintRespondent::Centre, Some(Respondent::Centre)),
-    (v1::ComplaintRespondent::Authority, Some(Respondent::Authority)),
-];
-
-pub fn respondent_from(number: i32) -> Converted<Option<Respondent>> {
-    from_wire("respondent", &RESPONDENTS, number)
+wire_enum! {
+    Ground = v1::ComplaintGround {
+        RegistrationLate, ServiceLate, ExtraDocuments, DocumentsRefused, ServiceRefused, ExtraPayment,
+        CorrectionRefused, IssueWrong, Suspended, NewDemands, Other,
+    }
 }
 
-pub fn ground_from(number: i32) -> Converted<Ground> {
-    from_wire("ground", &GROUNDS, number)
-}
-
-pub fn ground(ground: Ground) -> i32 {
-    to_wire(&GROUNDS, &ground)
-}
+wire_enum! { Respondent = v1::ComplaintRespondent { Employee, Head, Centre, Authority } }
 
 pub fn outcome_from(request: &v1::EndComplaintRequest) -> Converted<Outcome> {
     let to = typed::line(&request.forwarded_to);
@@ -71,14 +46,14 @@ fn record(recorded: &Recorded) -> v1::Complaint {
         office: lodged.office.clone(),
         complainant: lodged.complainant.clone(),
         contact: lodged.contact.clone(),
-        ground: ground(lodged.ground),
+        ground: to_wire(&lodged.ground),
         against: lodged.against.clone(),
         text: lodged.text.clone(),
         case_id: case.map(|case| case.id.clone()).unwrap_or_default(),
         case_number: case.and_then(|case| case.number).map(|number| number.to_string()).unwrap_or_default(),
         registered_on: recorded.on.to_string(),
         registered_by: actor(&recorded.by, "", ""),
-        respondent: to_wire(&RESPONDENTS, &lodged.respondent),
+        respondent: to_wire(&lodged.respondent),
         ..Default::default()
     }
 }
@@ -103,6 +78,8 @@ fn add_decision(message: &mut v1::Complaint, ended: &Ended) {
     message.remedy_by = date_text(ended.remedy_by);
 }
 
+wire_enum! { Recipient = v1::ComplaintRecipient { Founder, Authority } }
+
 pub fn complaint(id: &str, complaint: &Complaint, world: &World, now_ms: i64) -> v1::Complaint {
     let (root, catalogue, directory) = (complaint.head(), &world.catalogue, &world.directory);
     let due = |status: DeadlineStatus| status.deadline.map(|last| deadline(last, status.overdue));
@@ -113,11 +90,7 @@ pub fn complaint(id: &str, complaint: &Complaint, world: &World, now_ms: i64) ->
         overdue: status.overdue,
         deadline: due(status),
         against_head: complaint.is_against_head(directory),
-        recipient: i32::from(match complaint.recipient(directory) {
-            None => v1::ComplaintRecipient::Unspecified,
-            Some(Recipient::Founder) => v1::ComplaintRecipient::Founder,
-            Some(Recipient::Authority) => v1::ComplaintRecipient::Authority,
-        }),
+        recipient: to_wire(&complaint.recipient(directory)),
         forwarding_deadline: due(complaint.forwarding_status(catalogue, directory, now_ms)),
         answer_deadline: due(complaint.answer_status(directory, now_ms)),
         attachments: root.attachments.iter().map(file_ref).collect(),

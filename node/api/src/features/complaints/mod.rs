@@ -11,7 +11,7 @@ use crate::{
     lookup::{case_ref, case_unknown},
     paging::{cursor_bytes, cursor_from},
     rpc::Routes,
-    wire::{date_opt, required},
+    wire::{date_opt, from_wire, required, to_wire},
 };
 use jiff::civil::Date;
 use okno_domain::{
@@ -182,10 +182,10 @@ async fn record_complaint(
         office: call.resolve_office(required("office", &message.office)?),
         complainant: typed::line(&message.complainant),
         contact: message.contact.trim().to_owned(),
-        ground: convert::ground_from(message.ground)?,
+        ground: from_wire("ground", message.ground)?,
         against: typed::line(&message.against),
         text: message.text.trim().to_owned(),
-        respondent: convert::respondent_from(message.respondent)?,
+        respondent: from_wire("respondent", message.respondent)?,
         case: call.resolve_case(&message.case).await?,
     };
     let on = date_opt("registered_on", &message.registered_on)?;
@@ -283,7 +283,7 @@ async fn get_complaint_counts(
             let found = snapshot.complaints(which, after.as_ref(), COUNT_BATCH)?;
             for (_, complaint) in &found.items {
                 let Some(recorded) = &complaint.head().recorded else { continue };
-                let ground = convert::ground(recorded.lodged.ground);
+                let ground = to_wire(&recorded.lodged.ground);
                 let own =
                     grounds.entry(ground).or_insert(v1::ComplaintCount { ground, ..Default::default() });
                 let overdue = call.deadline_status(complaint).overdue;

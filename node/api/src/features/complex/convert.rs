@@ -4,7 +4,7 @@ use crate::{
     event_text::{EventText, event_text},
     failure::Language,
     features::forms::sheets,
-    wire::{date_text, state},
+    wire::{date_text, to_wire, wire_enum},
     written,
 };
 use jiff::civil::Date;
@@ -31,22 +31,19 @@ fn ready_by(case: &Case) -> Option<Date> {
         .map(|deadline| deadline.date)
 }
 
+wire_enum! { Status = v1::PredecessorStatus { Pending, Result, Refused, Withdrawn } }
+
 /// Returns the request, or `None` if the cases do not form one.
 pub fn request(cases: &[Case]) -> Option<v1::ComplexRequest> {
     let predecessor = |one: &Predecessor| v1::Predecessor {
         number: case_number(cases, &one.case).unwrap_or_default(),
-        status: i32::from(match one.progress.status {
-            Status::Pending => v1::PredecessorStatus::Pending,
-            Status::Result => v1::PredecessorStatus::Result,
-            Status::Refused => v1::PredecessorStatus::Refused,
-            Status::Withdrawn => v1::PredecessorStatus::Withdrawn,
-        }),
+        status: to_wire(&one.progress.status),
     };
     let member = |case: &Case| v1::ComplexRequestCase {
         case_id: case.id().to_owned(),
         number: case_number(cases, case.id()).unwrap_or_default(),
         service: case.head().service.clone(),
-        state: state(case.state()).into(),
+        state: to_wire(&case.state()),
         ready_by: date_text(ready_by(case)),
         predecessors: case.predecessors().iter().map(predecessor).collect(),
         waiting: case.is_waiting(),

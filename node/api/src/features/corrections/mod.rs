@@ -9,7 +9,7 @@ use crate::{
     failure::{Failure, Result},
     lookup::case_ref,
     rpc::Routes,
-    wire::{self, date, date_text, term_from},
+    wire::{date, date_text, term_from, to_wire},
 };
 use okno_domain::{
     case::{
@@ -35,9 +35,7 @@ pub fn routes(routes: &mut Routes) {
 async fn revoke_step(call: NodeWrite, message: v1::RevokeStepRequest) -> Result<v1::RevokeStepResponse> {
     let command = Action::Revoke { step: message.step_number }.because(typed::line(&message.reason));
     match call.command_to::<Case>(case_ref(&message.case_id)?, command).await? {
-        (Reply::Advanced(done), meta) => {
-            Ok(v1::RevokeStepResponse { meta, state: wire::state(done.state).into() })
-        }
+        (Reply::Advanced(done), meta) => Ok(v1::RevokeStepResponse { meta, state: to_wire(&done.state) }),
         _ => Err(unexpected_reply()),
     }
 }

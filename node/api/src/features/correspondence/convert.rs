@@ -1,6 +1,6 @@
 //! Converts requests to authorities that staff send by letter or telephone between protobuf and domain types.
 
-use crate::wire::{Converted, date_opt, date_text, from_wire, invalid_enum, timestamp, to_wire};
+use crate::wire::{Converted, date_opt, date_text, from_wire, invalid_enum, timestamp, to_wire, wire_enum};
 use okno_domain::{
     case::{
         Addressee,
@@ -10,18 +10,12 @@ use okno_domain::{
 };
 use okno_proto::v1;
 
-const MEANS: [(v1::RequestMeans, Means); 5] = [
-    (v1::RequestMeans::Letter, Means::Letter),
-    (v1::RequestMeans::Telephone, Means::Telephone),
-    (v1::RequestMeans::Courier, Means::Courier),
-    (v1::RequestMeans::Email, Means::Email),
-    (v1::RequestMeans::Fax, Means::Fax),
-];
+wire_enum! { Means = v1::RequestMeans { Letter, Telephone, Courier, Email, Fax } }
 
 pub fn correspondence_from(correspondence: Option<v1::RequestWay>) -> Converted<Correspondence> {
     let correspondence = correspondence.unwrap_or_default();
     Ok(Correspondence {
-        means: from_wire("way.means", &MEANS, correspondence.means)?,
+        means: from_wire("way.means", correspondence.means)?,
         number: correspondence.number.trim().to_owned(),
         person: typed::line(&correspondence.person),
         phone: typed::phone(&correspondence.phone),
@@ -31,7 +25,7 @@ pub fn correspondence_from(correspondence: Option<v1::RequestWay>) -> Converted<
 
 pub fn correspondence(correspondence: &Correspondence) -> v1::RequestWay {
     v1::RequestWay {
-        means: to_wire(&MEANS, &correspondence.means),
+        means: to_wire(&correspondence.means),
         number: correspondence.number.clone(),
         person: correspondence.person.clone(),
         phone: correspondence.phone.clone(),

@@ -10,7 +10,7 @@ use crate::{
     lookup::case_ref,
     paging::{cursor_bytes, cursor_from},
     rpc::Routes,
-    wire::state,
+    wire::to_wire,
 };
 use okno_domain::{
     case::{Advanced, Case, Command, InteragencyRequest, Reply, State, Step},
@@ -76,7 +76,7 @@ async fn record_request(
 ) -> Result<v1::RecordRequestResponse> {
     let step = Step::RequestInteragency { authority: message.authority, subject: message.subject };
     let (done, meta) = call.correspond(&message.case_id, step, message.way).await?;
-    Ok(v1::RecordRequestResponse { meta, number: done.request, state: state(done.state).into() })
+    Ok(v1::RecordRequestResponse { meta, number: done.request, state: to_wire(&done.state) })
 }
 
 async fn record_answer(
@@ -85,7 +85,7 @@ async fn record_answer(
 ) -> Result<v1::RecordAnswerResponse> {
     let step = Step::InteragencyAnswered { request: message.number, answer: message.answer };
     let (done, meta) = call.correspond(&message.case_id, step, message.way).await?;
-    Ok(v1::RecordAnswerResponse { meta, state: state(done.state).into() })
+    Ok(v1::RecordAnswerResponse { meta, state: to_wire(&done.state) })
 }
 
 async fn list_waiting_requests(

@@ -9,7 +9,7 @@ use crate::{
     failure::{Failure, Language, Result},
     node_backend::NodeBackend,
     rpc::Routes,
-    wire::timestamp,
+    wire::{timestamp, to_wire, wire_enum},
 };
 use okno_domain::{
     case::{Case, State},
@@ -175,6 +175,8 @@ fn queue_warnings(backend: &Backend, scope: &Scope) -> Result<Vec<EarlyWarning>>
     })
 }
 
+wire_enum! { WarningKind = TroubleKind { Queue, Deadlines, Authority, Refusals, Drafts } }
+
 fn to_proto(backend: &Backend, warnings: &[&EarlyWarning], english: bool) -> Result<Vec<v1::TroubleSign>> {
     let world = backend.query.world();
     let localized = |localized: &WarningText| if english { &localized.en } else { &localized.ru }.clone();
@@ -197,15 +199,8 @@ fn to_proto(backend: &Backend, warnings: &[&EarlyWarning], english: bool) -> Res
                     day: cited.day.to_string(),
                 });
             }
-            let kind = match warning.kind {
-                WarningKind::Queue => TroubleKind::Queue,
-                WarningKind::Deadlines => TroubleKind::Deadlines,
-                WarningKind::Authority => TroubleKind::Authority,
-                WarningKind::Refusals => TroubleKind::Refusals,
-                WarningKind::Drafts => TroubleKind::Drafts,
-            };
             to_proto.push(v1::TroubleSign {
-                kind: kind.into(),
+                kind: to_wire(&warning.kind),
                 office: warning.office.clone(),
                 office_name: world
                     .directory

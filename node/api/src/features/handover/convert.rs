@@ -5,12 +5,12 @@ use crate::{
     event_text::{EventText, event_text},
     failure::{Failure, Language},
     features::cases::convert::{deadline, stamp_actor, summary},
-    wire::{Converted, file_ref, timestamp},
+    wire::{Converted, WireEnum, file_ref, timestamp, to_wire, wire_enum},
 };
 use okno_application::Answers;
 use okno_domain::{
     case::{
-        Case, CaseFee, DocumentForm, FeeStatus,
+        Case, CaseFee, FeeStatus,
         handover::HandoverEvent,
         inbox::ReviewResult,
         set::{Gap, Set, SetDocument},
@@ -23,35 +23,19 @@ use okno_proto::v1;
 use serde_json::{Value, json};
 
 pub fn purpose_from(value: i32) -> Converted<Purpose> {
-    match v1::TransferPurpose::try_from(value) {
-        Ok(v1::TransferPurpose::Unspecified | v1::TransferPurpose::Sets) => Ok(Purpose::Sets),
-        Ok(v1::TransferPurpose::Unclaimed) => Ok(Purpose::Unclaimed),
-        Ok(v1::TransferPurpose::Office) => Ok(Purpose::Office),
-        Err(_) => Err(Failure::field("purpose", "неизвестное назначение", "expected a TransferPurpose")),
-    }
+    Purpose::from_number(value)
+        .ok_or_else(|| Failure::field("purpose", "неизвестное назначение", "expected a TransferPurpose"))
 }
 
-pub const fn purpose(purpose: Purpose) -> v1::TransferPurpose {
-    match purpose {
-        Purpose::Sets => v1::TransferPurpose::Sets,
-        Purpose::Unclaimed => v1::TransferPurpose::Unclaimed,
-        Purpose::Office => v1::TransferPurpose::Office,
-    }
+wire_enum! { Purpose = v1::TransferPurpose { Sets, Unclaimed, Office }, Unspecified => Sets }
+
+wire_enum! {
+    LineStatus = v1::TransferLineState {
+        Listed, Out, ResultBack, RefusalBack, PapersBack, Returned, Astray, Delivered,
+    }, Unspecified = Off
 }
 
-pub const fn line_state(line_state: LineStatus) -> v1::TransferLineState {
-    match line_state {
-        LineStatus::Off => v1::TransferLineState::Unspecified,
-        LineStatus::Listed => v1::TransferLineState::Listed,
-        LineStatus::Out => v1::TransferLineState::Out,
-        LineStatus::ResultBack => v1::TransferLineState::ResultBack,
-        LineStatus::RefusalBack => v1::TransferLineState::RefusalBack,
-        LineStatus::PapersBack => v1::TransferLineState::PapersBack,
-        LineStatus::Returned => v1::TransferLineState::Returned,
-        LineStatus::Astray => v1::TransferLineState::Astray,
-        LineStatus::Delivered => v1::TransferLineState::Delivered,
-    }
-}
+wire_enum! { State = v1::TransferState { Open, HandedOver, Closed, Cancelled } }
 
 /// Converts a transfer register, omitting its lines.
 pub fn transfer(transfer: &Transfer) -> v1::Transfer {
@@ -65,14 +49,8 @@ pub fn transfer(transfer: &Transfer) -> v1::Transfer {
         number: root.number.clone(),
         authority: transfer.destination().map_or_else(|| root.authority.clone(), |_| String::new()),
         to_office: transfer.destination().unwrap_or_default().to_owned(),
-        purpose: purpose(root.purpose).into(),
-        state: match transfer.state() {
-            State::Open => v1::TransferState::Open,
-            State::HandedOver => v1::TransferState::HandedOver,
-            State::Closed => v1::TransferState::Closed,
-            State::Cancelled => v1::TransferState::Cancelled,
-        }
-        .into(),
+        purpose: to_wire(&root.purpose),
+        state: to_wire(&transfer.state()),
         opened_at: root.opened.as_ref().and_then(|stamp| timestamp(stamp.at_ms)),
         opened_by: root.opened.as_ref().and_then(stamp_actor),
         lines: Vec::new(),
@@ -103,7 +81,7 @@ pub fn incomplete_reason<'a>(
 pub fn line(transfer: &Transfer, line: &Line, case: &Case, catalogue: &Catalogue) -> v1::TransferLine {
     v1::TransferLine {
         case: Some(summary(case)),
-        state: line_state(line.stands).into(),
+        state: to_wire(&line.stands),
         since: timestamp(line.since_ms),
         reason: incomplete_reason(transfer, line, case, catalogue).to_owned(),
         authority_deadline: case.head().due.as_ref().map(|due| deadline(&due.deadlines.execution)),
@@ -150,11 +128,7 @@ pub fn set_document(
         number: document.number,
         kind: document.kind.clone(),
         name: document_name(case, service, document, language).to_owned(),
-        form: match document.form {
-            DocumentForm::Original => v1::DocumentForm::Original,
-            DocumentForm::Copy => v1::DocumentForm::Copy,
-        }
-        .into(),
+        form: to_wire(&document.form),
         sheets: document.sheets,
         reference: document.reference.clone(),
         files: files.collect(),

@@ -8,7 +8,7 @@ use crate::{
     features::cases::convert::{stamp_actor, summary},
     lookup::case_ref,
     paging::{cursor_bytes, cursor_from},
-    wire,
+    wire::{self, to_wire},
 };
 use okno_domain::{
     case::{
@@ -111,7 +111,7 @@ pub async fn ready(call: ReadCall, message: v1::ListReadyCasesRequest) -> Result
         (authority.is_empty() || service.authority == authority).then(|| v1::ReadyCase {
             case: Some(summary(case)),
             authority: service.authority.clone(),
-            purpose: convert::purpose(purpose).into(),
+            purpose: to_wire(&purpose),
             gaps: match purpose {
                 Purpose::Sets => {
                     convert::gaps(&case.set(service, Medium::Paper).gaps, service, call.context.language)
@@ -149,8 +149,7 @@ pub async fn get(call: ReadCall, message: v1::GetDocumentSetRequest) -> Result<v
         asks: set_groups(&world.catalogue, &service.code).map(|ask| ask.code.clone()).collect(),
         transfer_id: placement.map(|placement| placement.transfer.clone()).unwrap_or_default(),
         transfer_number: placement.map(|placement| placement.number.clone()).unwrap_or_default(),
-        line_state: convert::line_state(placement.map_or(LineStatus::Off, |placement| placement.stands))
-            .into(),
+        line_state: to_wire(&placement.map_or(LineStatus::Off, |placement| placement.stands)),
         sending: sending.map_or("", |(_, state)| state.name()).to_owned(),
         reason: reason.unwrap_or_default().to_owned(),
     })
@@ -192,7 +191,7 @@ pub async fn send(
     };
     match call.command_to::<Case>(target, Command::SendSet(Box::new(dispatch))).await? {
         (Reply::Asked { asking, state }, meta) => {
-            Ok(v1::SendDocumentSetResponse { meta, asking, state: wire::state(state).into() })
+            Ok(v1::SendDocumentSetResponse { meta, asking, state: to_wire(&state) })
         }
         _ => Err(unexpected_reply()),
     }

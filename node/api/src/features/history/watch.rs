@@ -11,7 +11,7 @@ use crate::{
     failure::{Failure, Language, Result},
     features::history,
     journal_stream::{self, BATCH_DELAY, Subscriber, Wakeup},
-    wire,
+    wire::{self, to_wire},
 };
 use futures::Stream;
 use okno_domain::{
@@ -238,11 +238,8 @@ impl Watch {
                 text: described.text,
                 details: described.details,
             };
-            let changed = v1::CaseChanged {
-                case_id: commit.id.clone(),
-                event: Some(event),
-                state: wire::state(state).into(),
-            };
+            let changed =
+                v1::CaseChanged { case_id: commit.id.clone(), event: Some(event), state: to_wire(&state) };
             // Only a commit's last event advances the resume token. A client that resumes earlier gets the
             // whole commit again, so events may repeat but are never lost.
             let sent_through = if number + 1 == count { commit.index } else { commit.index - 1 };

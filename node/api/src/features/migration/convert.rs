@@ -7,7 +7,7 @@ use crate::{
         cases::{convert::number, people},
         queue::convert::{moment_from, purpose_from},
     },
-    wire::{date, date_opt, date_text, invalid_enum, plain_name, required, state, state_from},
+    wire::{date, date_opt, date_text, invalid_enum, plain_name, required, state_from, to_wire},
 };
 use okno_domain::{
     case::{
@@ -91,7 +91,7 @@ pub(super) fn exported(case: &Case, catalogue: &Catalogue, offset_minutes: i32) 
             _ => None,
         },
         accepted_on: date_text(root.due.as_ref().map(|due| due.accepted_on)),
-        state: state(case.state()).into(),
+        state: to_wire(&case.state()),
         deadline: date_text(root.due.as_ref().map(|due| due.deadlines.ready.date)),
         officer: case.officer().map(|assignment| assignment.officer.clone()).unwrap_or_default(),
         note: root.details.note.clone(),

@@ -5,7 +5,7 @@
 use crate::{
     failure::Language,
     features::{cases::convert::step_note, history},
-    wire::timestamp,
+    wire::{timestamp, to_wire, wire_enum},
 };
 use jiff::civil::Date;
 use okno_domain::{
@@ -48,16 +48,12 @@ pub fn servers(sync: &OfficeSync, directory: &Directory) -> v1::OfficeMachines {
     }
 }
 
+wire_enum! { Stage = v1::MachineStage { Invited, InCharge, GivenUp, Admitted } }
+
 fn server(server: &Server) -> v1::OfficeMachine {
-    let stage = match server.stage {
-        Stage::Invited => v1::MachineStage::Invited,
-        Stage::InCharge => v1::MachineStage::InCharge,
-        Stage::GivenUp => v1::MachineStage::GivenUp,
-        Stage::Admitted => v1::MachineStage::Admitted,
-    };
     v1::OfficeMachine {
         generation: server.generation,
-        stage: stage.into(),
+        stage: to_wire(&server.stage),
         since: timestamp(server.since_ms),
         told: server.told,
         knows_level: server.knows,

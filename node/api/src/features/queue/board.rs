@@ -15,7 +15,7 @@ use crate::{
     failure::{Failure, Result},
     journal_stream::{STALL_TIMEOUT, stopping},
     lookup::office_unknown,
-    wire::{self, timestamp},
+    wire::{self, timestamp, to_wire, wire_enum},
 };
 use futures::{Stream, StreamExt};
 use okno_domain::{
@@ -489,19 +489,16 @@ impl Board {
     }
 }
 
+wire_enum! { BoardState = v1::BoardState { Called, Serving, Gone } }
+
 /// Converts a board entry. The announcement is always in Russian, which is the language of the hall's
 /// loudspeakers.
 fn shown(entry: &BoardEntry) -> v1::BoardEntry {
-    let state = match entry.state {
-        BoardState::Called => v1::BoardState::Called,
-        BoardState::Serving => v1::BoardState::Serving,
-        BoardState::Gone => v1::BoardState::Gone,
-    };
     v1::BoardEntry {
         sequence: entry.sequence,
         ticket: Some(wire::ticket(&entry.ticket)),
         window: entry.window.clone(),
-        state: state.into(),
+        state: to_wire(&entry.state),
         calls: u32::from(entry.calls),
         at: timestamp(entry.at_ms),
         outside_number: entry.outside_number.clone(),

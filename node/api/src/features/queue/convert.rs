@@ -2,7 +2,7 @@
 
 use crate::{
     failure::Failure,
-    wire::{self, Converted, date, timestamp},
+    wire::{self, Converted, WireEnum, date, timestamp, to_wire, wire_enum},
 };
 use jiff::civil::Date;
 use okno_domain::{
@@ -18,25 +18,12 @@ use prost_types::Timestamp;
 use std::collections::BTreeMap;
 
 pub fn purpose_from(value: i32) -> Converted<Purpose> {
-    match v1::VisitPurpose::try_from(value) {
-        Ok(v1::VisitPurpose::Apply) => Ok(Purpose::Apply),
-        Ok(v1::VisitPurpose::AskStatus) => Ok(Purpose::AskStatus),
-        Ok(v1::VisitPurpose::CollectResult) => Ok(Purpose::CollectResult),
-        Ok(v1::VisitPurpose::Other) => Ok(Purpose::Other),
-        Ok(v1::VisitPurpose::Unspecified) | Err(_) => {
-            Err(Failure::field("purpose", "ожидается цель посещения", "expected a purpose of VisitPurpose"))
-        }
-    }
+    Purpose::from_number(value).ok_or_else(|| {
+        Failure::field("purpose", "ожидается цель посещения", "expected a purpose of VisitPurpose")
+    })
 }
 
-pub fn purpose(purpose: Purpose) -> v1::VisitPurpose {
-    match purpose {
-        Purpose::Apply => v1::VisitPurpose::Apply,
-        Purpose::AskStatus => v1::VisitPurpose::AskStatus,
-        Purpose::CollectResult => v1::VisitPurpose::CollectResult,
-        Purpose::Other => v1::VisitPurpose::Other,
-    }
-}
+wire_enum! { Purpose = v1::VisitPurpose { Apply, AskStatus, CollectResult, Other } }
 
 /// Parses a visit's outcome. An unspecified outcome means served, the usual end of a visit.
 pub fn outcome_from(value: i32) -> Converted<VisitOutcome> {
@@ -147,7 +134,7 @@ pub fn ticket(office: &str, ticket: &Ticket) -> v1::Ticket {
         office: office.to_owned(),
         day: ticket.ticket.day.to_string(),
         number: ticket.ticket.number.clone(),
-        purpose: purpose(ticket.purpose).into(),
+        purpose: to_wire(&ticket.purpose),
         service: ticket.service.clone(),
         category: ticket.category.clone(),
         state: state(&ticket.state).into(),
@@ -182,6 +169,8 @@ pub fn booking_ref(booking: &BookingRef) -> v1::BookingRef {
     v1::BookingRef { day: booking.day.to_string(), code: booking.code.clone() }
 }
 
+wire_enum! { Hindrance = v1::BookingHindrance { Closed, ServiceEnded, NoWindow, OfficeRemoved } }
+
 /// Converts a booking. `hindrance` is the reason why the visit cannot currently take place, if any.
 pub fn booking(office: &str, booking: &Booking, hindrance: Option<Hindrance>) -> v1::Booking {
     let (state, ticket) = match &booking.state {
@@ -193,7 +182,7 @@ pub fn booking(office: &str, booking: &Booking, hindrance: Option<Hindrance>) ->
     v1::Booking {
         office: office.to_owned(),
         booking: Some(booking_ref(&booking.booking)),
-        purpose: purpose(booking.purpose).into(),
+        purpose: to_wire(&booking.purpose),
         service: booking.service.clone(),
         category: booking.category.clone(),
         slot: timestamp(booking.slot_ms),
@@ -202,14 +191,7 @@ pub fn booking(office: &str, booking: &Booking, hindrance: Option<Hindrance>) ->
         booked_at: timestamp(booking.booked_ms),
         state: state.into(),
         ticket,
-        hindrance: match hindrance {
-            None => v1::BookingHindrance::Unspecified,
-            Some(Hindrance::Closed) => v1::BookingHindrance::Closed,
-            Some(Hindrance::ServiceEnded) => v1::BookingHindrance::ServiceEnded,
-            Some(Hindrance::NoWindow) => v1::BookingHindrance::NoWindow,
-            Some(Hindrance::OfficeRemoved) => v1::BookingHindrance::OfficeRemoved,
-        }
-        .into(),
+        hindrance: to_wire(&hindrance),
         link: String::new(),
     }
 }

@@ -1,9 +1,9 @@
 //! Converts the events exchanged with external queue systems (R-Q13). Both directions use the same format.
 
-use super::convert::{minutes_from, moment_from, purpose, purpose_from};
+use super::convert::{minutes_from, moment_from, purpose_from};
 use crate::{
     failure::Failure,
-    wire::{Converted, timestamp},
+    wire::{Converted, timestamp, to_wire},
 };
 use okno_domain::queue::{Destination, ExternalEvent, ExternalEventKind};
 use okno_proto::v1::{self, OutsideKind};
@@ -71,7 +71,7 @@ pub fn event(event: &ExternalEvent) -> v1::OutsideEvent {
     };
     let (kind, window) = match &event.happened {
         ExternalEventKind::Registered { purpose: why, service, category } => {
-            message.purpose = purpose(*why).into();
+            message.purpose = to_wire(why);
             message.service.clone_from(service);
             message.category.clone_from(category);
             (OutsideKind::Registered, "")

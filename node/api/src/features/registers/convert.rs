@@ -1,6 +1,6 @@
 //! Converts registers and their entries between protobuf and domain types.
 
-use crate::wire::{Converted, from_wire, timestamp, to_wire};
+use crate::wire::{Converted, from_wire, timestamp, to_wire, wire_enum};
 use okno_domain::{
     entry::{Entry, Value},
     register::{Column, Definition, Source, ValueKind},
@@ -9,31 +9,19 @@ use okno_domain::{
 use okno_proto::v1;
 use std::collections::BTreeMap;
 
-const KINDS: [(v1::ColumnKind, ValueKind); 4] = [
-    (v1::ColumnKind::Text, ValueKind::Text),
-    (v1::ColumnKind::Unspecified, ValueKind::Text),
-    (v1::ColumnKind::Date, ValueKind::Date),
-    (v1::ColumnKind::Number, ValueKind::Number),
-];
+wire_enum! { ValueKind = v1::ColumnKind { Text, Date, Number }, Unspecified => Text }
 
-const SOURCES: [(v1::ColumnSource, Source); 11] = [
-    (v1::ColumnSource::Unspecified, Source::Hand),
-    (v1::ColumnSource::Service, Source::Service),
-    (v1::ColumnSource::Office, Source::Office),
-    (v1::ColumnSource::ResultDate, Source::ResultDate),
-    (v1::ColumnSource::ResultReference, Source::ResultReference),
-    (v1::ColumnSource::ResultNote, Source::ResultNote),
-    (v1::ColumnSource::CaseNumber, Source::CaseNumber),
-    (v1::ColumnSource::ApplicantName, Source::ApplicantName),
-    (v1::ColumnSource::ApplicantInn, Source::ApplicantInn),
-    (v1::ColumnSource::ApplicantSnils, Source::ApplicantSnils),
-    (v1::ColumnSource::ApplicantAddress, Source::ApplicantAddress),
-];
+wire_enum! {
+    Source = v1::ColumnSource {
+        Service, Office, ResultDate, ResultReference, ResultNote, CaseNumber, ApplicantName, ApplicantInn,
+        ApplicantSnils, ApplicantAddress,
+    }, Unspecified = Hand
+}
 
 pub fn definition_from(register: v1::Register) -> Converted<Definition> {
     let column = |(place, column): (usize, v1::RegisterColumn)| {
-        let source = from_wire(&format!("columns[{place}].source"), &SOURCES, column.source)?;
-        let kind = from_wire(&format!("columns[{place}].kind"), &KINDS, column.kind)?;
+        let source = from_wire(&format!("columns[{place}].source"), column.source)?;
+        let kind = from_wire(&format!("columns[{place}].kind"), column.kind)?;
         Ok(Column {
             code: column.code.trim().to_owned(),
             name: typed::line(&column.name),
@@ -63,8 +51,8 @@ pub fn register(definition: &Definition, entries: u64) -> v1::Register {
     let column = |column: &Column| v1::RegisterColumn {
         code: column.code.clone(),
         name: column.name.clone(),
-        kind: to_wire(&KINDS, &column.kind),
-        source: to_wire(&SOURCES, &column.source),
+        kind: to_wire(&column.kind),
+        source: to_wire(&column.source),
         required: column.required,
         publish_personal: column.publish_personal,
     };

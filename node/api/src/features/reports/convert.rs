@@ -1,6 +1,6 @@
 //! Converts reports and their facts to protobuf.
 
-use crate::wire::timestamp;
+use crate::wire::{timestamp, to_wire, wire_enum};
 use okno_proto::v1;
 use okno_reports::{
     Definition, Fact, FactKind, ReportRequest, Table, Visibility,
@@ -11,18 +11,13 @@ use okno_reports::{
     measure::Unit,
 };
 
+wire_enum! { Unit = v1::ReportUnit { Count, Percent, Minutes, Days, Number } }
+
 pub fn column(column: &Column, english: bool) -> v1::ReportColumn {
-    let unit = match column.unit {
-        Unit::Count => v1::ReportUnit::Count,
-        Unit::Percent => v1::ReportUnit::Percent,
-        Unit::Minutes => v1::ReportUnit::Minutes,
-        Unit::Days => v1::ReportUnit::Days,
-        Unit::Number => v1::ReportUnit::Number,
-    };
     v1::ReportColumn {
         code: column.code.clone(),
         title: column.title.of(english).to_owned(),
-        unit: unit.into(),
+        unit: to_wire(&column.unit),
         opens: column.drill_down(),
         charted: column.charted,
     }
@@ -32,13 +27,9 @@ fn dimension(dimension: &Dimension, english: bool) -> v1::ReportDimension {
     v1::ReportDimension { code: dimension.code.clone(), title: dimension.title.of(english).to_owned() }
 }
 
+wire_enum! { Chart = v1::ReportChart { Bars, Lines, Heat }, Unspecified = None }
+
 pub fn info(report: &Definition, visibility: &Visibility, english: bool) -> v1::ReportInfo {
-    let chart = match report.chart {
-        Chart::None => v1::ReportChart::Unspecified,
-        Chart::Bars => v1::ReportChart::Bars,
-        Chart::Lines => v1::ReportChart::Lines,
-        Chart::Heat => v1::ReportChart::Heat,
-    };
     let offered =
         report.applicable_dimensions().filter(|one| one.base != Base::Officer || visibility.sees_officers());
     v1::ReportInfo {
@@ -49,7 +40,7 @@ pub fn info(report: &Definition, visibility: &Visibility, english: bool) -> v1::
         columns: report.columns.iter().map(|one| column(one, english)).collect(),
         group: report.group.iter().map(|one| one.code.clone()).collect(),
         dimensions: offered.map(|one| dimension(one, english)).collect(),
-        chart: chart.into(),
+        chart: to_wire(&report.chart),
     }
 }
 

@@ -14,6 +14,7 @@ use crate::{
     failure::{Failure, Language, Result},
     node_backend::NodeBackend,
     rpc::Routes,
+    wire::{WireEnum, wire_enum},
 };
 use okno_infra::identity::Kind;
 pub use query::{ResolvedQuery, visibility};
@@ -188,18 +189,14 @@ async fn list_report_facts(
     })
 }
 
+wire_enum! { Format = v1::ReportFormat { Xlsx, Csv, PlainCsv }, Unspecified => Xlsx }
+
 async fn get_report_file(
     call: NodeRead,
     message: v1::GetReportFileRequest,
 ) -> Result<v1::GetReportFileResponse> {
-    let format = match v1::ReportFormat::try_from(message.format) {
-        Ok(v1::ReportFormat::Unspecified | v1::ReportFormat::Xlsx) => Format::Xlsx,
-        Ok(v1::ReportFormat::Csv) => Format::Csv,
-        Ok(v1::ReportFormat::PlainCsv) => Format::PlainCsv,
-        Err(_) => {
-            return Err(Failure::field("format", "такого формата нет", "there is no such format"));
-        }
-    };
+    let format = Format::from_number(message.format)
+        .ok_or_else(|| Failure::field("format", "такого формата нет", "there is no such format"))?;
     let call = call.read_barrier(message.read.as_ref()).await?;
     let file = call.report(message.query, move |resolved, view, labels| {
         let question = resolved.question();

@@ -6,7 +6,7 @@ use crate::{
     backend::WriteRequest,
     call::{Call, NodeCall, NodeRead},
     failure::{Failure, Result},
-    wire::timestamp,
+    wire::{WireEnum, timestamp, wire_enum},
 };
 use okno_domain::{
     directory::Role,
@@ -21,18 +21,12 @@ use okno_reports::{Definition, Visibility, definition, plan, schedule::Schedule,
 use okno_runtime::world::World;
 use std::sync::Arc;
 
+wire_enum! { SettingKind = v1::ReportSettingKind { Report, Plan, Schedule, Partner } }
+
 fn sort(kind: i32) -> Result<SettingKind> {
-    match v1::ReportSettingKind::try_from(kind) {
-        Ok(v1::ReportSettingKind::Report) => Ok(SettingKind::Report),
-        Ok(v1::ReportSettingKind::Plan) => Ok(SettingKind::Plan),
-        Ok(v1::ReportSettingKind::Schedule) => Ok(SettingKind::Schedule),
-        Ok(v1::ReportSettingKind::Partner) => Ok(SettingKind::Partner),
-        _ => Err(Failure::field(
-            "kind",
-            "отчёт, план, рассылка или партнёр",
-            "a report, plan, schedule or partner",
-        )),
-    }
+    SettingKind::from_number(kind).ok_or_else(|| {
+        Failure::field("kind", "отчёт, план, рассылка или партнёр", "a report, plan, schedule or partner")
+    })
 }
 
 /// Fails if the caller is an operator without one of these roles. Other kinds of callers pass.

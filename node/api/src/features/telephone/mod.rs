@@ -15,7 +15,7 @@ use crate::{
         cases,
     },
     rpc::Routes,
-    wire,
+    wire::to_wire,
 };
 use okno_domain::{
     case::{Case, State},
@@ -92,7 +92,7 @@ pub(crate) fn disclose_case(call: &Call, case: &Case) -> Result<v1::TelephoneCas
     let office = world.directory.serving(case.applicant_office()).cloned().unwrap_or_default();
     Ok(v1::TelephoneCase {
         number: case.head().public_number().map(|number| number.to_string()).unwrap_or_default(),
-        state: wire::state(case.applicant_state()).into(),
+        state: to_wire(&case.applicant_state()),
         outcome: view.outcome,
         deadline: view.deadline,
         suspended_until: view.suspension.map(|suspension| suspension.until).unwrap_or_default(),

@@ -3,7 +3,7 @@
 use crate::{
     event_text::{EventText, event_text},
     failure::Language,
-    wire::{state, timestamp},
+    wire::{timestamp, to_wire},
 };
 use okno_domain::{
     case::work::{Comment, Event},
@@ -35,10 +35,8 @@ pub fn comment(comment: &Comment, directory: &Directory) -> v1::CaseComment {
 }
 
 pub fn counts(page: &Page) -> v1::WorkCounts {
-    let states = page
-        .states
-        .iter()
-        .map(|(own, cases)| v1::WorkStateCount { state: state(*own).into(), cases: *cases });
+    let states =
+        page.states.iter().map(|(own, cases)| v1::WorkStateCount { state: to_wire(own), cases: *cases });
     let officers = page.officers.iter().map(|(officer, load)| v1::OfficerLoad {
         officer: String::from_utf8_lossy(officer).into_owned(),
         cases: load.cases,

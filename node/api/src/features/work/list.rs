@@ -6,7 +6,7 @@ use crate::{
     failure::Failure,
     features::cases::convert::summary,
     platform::link_needed,
-    wire::{date_opt, from_wire, invalid_enum, state_from, to_wire},
+    wire::{date_opt, from_wire, invalid_enum, state_from, to_wire, wire_enum},
 };
 use crate::{call::ReadCall, failure::Result, features::cases::obligations::obligations};
 use okno_domain::{
@@ -26,18 +26,8 @@ const PAGE: (u32, u32) = (50, 200);
 /// The maximum number of officers, and of states, in a filter.
 const CHOICES_MAX: usize = 50;
 
-const ORDERS: [(WorkOrder, Order); 4] = [
-    (WorkOrder::Newest, Order::Newest),
-    (WorkOrder::Oldest, Order::Oldest),
-    (WorkOrder::Deadline, Order::Deadline),
-    (WorkOrder::Unspecified, Order::Newest),
-];
-const URGENCIES: [(WorkUrgency, Option<Urgency>); 4] = [
-    (WorkUrgency::Unspecified, None),
-    (WorkUrgency::Overdue, Some(Urgency::Overdue)),
-    (WorkUrgency::Due, Some(Urgency::Due)),
-    (WorkUrgency::Transfer, Some(Urgency::Transfer)),
-];
+wire_enum! { Order = WorkOrder { Newest, Oldest, Deadline }, Unspecified => Newest }
+wire_enum! { Urgency = WorkUrgency { Overdue, Due, Transfer } }
 
 pub async fn list_work(call: ReadCall, message: v1::ListWorkRequest) -> Result<v1::ListWorkResponse> {
     let call = call.read_barrier(message.read.as_ref()).await?;
@@ -70,7 +60,7 @@ pub async fn list_work(call: ReadCall, message: v1::ListWorkRequest) -> Result<v
     };
     let request = Request {
         filter: &filter,
-        order: from_wire("order", &ORDERS, order)?,
+        order: from_wire("order", order)?,
         after,
         size: if message.counts_only { 0 } else { page.size },
         now_ms: call.platform.now_ms(),
@@ -86,7 +76,7 @@ pub async fn list_work(call: ReadCall, message: v1::ListWorkRequest) -> Result<v
             expect_known(&filter, &world)?;
         }
     }
-    let order = to_wire(&ORDERS, &found.order);
+    let order = to_wire(&found.order);
     let next = found.next.as_ref().map(|next| [order.to_be_bytes().as_slice(), next.as_slice()].concat());
     let officers = found.cases.iter().map(Case::officer_id).filter(|id| !id.is_empty());
     Ok(v1::ListWorkResponse {
@@ -120,7 +110,7 @@ fn filter_from(backend: &Backend, given: &v1::WorkFilter) -> Result<Filter> {
         states: given.states.iter().map(state).collect::<Result<_>>()?,
         service: Some(typed::code(&given.service)).filter(|code| !code.is_empty()),
         officers: given.officers.iter().map(|id| person_id(backend, id)).collect(),
-        urgency: from_wire("filter.urgency", &URGENCIES, given.urgency)?,
+        urgency: from_wire("filter.urgency", given.urgency)?,
         opened_from: date_opt("filter.opened_from", &given.opened_from)?,
         opened_to: date_opt("filter.opened_to", &given.opened_to)?,
         ..Filter::default()
