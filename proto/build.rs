@@ -81,6 +81,7 @@ fn calls(descriptors: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
                 small = !has_large(&messages, response, &mut Vec::new()),
                 response = response.name(),
             )?;
+            paging(request, response, &mut calls)?;
         }
     }
     Ok(format!(
@@ -93,6 +94,44 @@ pub fn with_call<W: WithCall>(path: &str, with: W) -> Option<W::Output> {{
 }}
 {calls}"
     ))
+}
+
+/// Generates `impl Paged` and `impl List` for a method that has their fields.
+fn paging(request: &DescriptorProto, response: &DescriptorProto, code: &mut String) -> std::fmt::Result {
+    let has = |message: &DescriptorProto, name: &str| message.field.iter().any(|field| field.name() == name);
+    if !has(response, "next_page_token") {
+        return Ok(());
+    }
+    let name = request.name();
+    writeln!(
+        code,
+        "impl Paged for v1::{name} {{
+    fn continue_after(&mut self, page: &Self::Response) -> bool {{
+        self.page_token.clone_from(&page.next_page_token);
+        !self.page_token.is_empty()
+    }}
+}}"
+    )?;
+    let items = response.field.iter().find(|field| field.label() == Label::Repeated);
+    let Some(items) = items.filter(|_| has(request, "page_size")) else { return Ok(()) };
+    let (item, items) = (items.type_name().trim_start_matches(".okno.v1."), items.name());
+    writeln!(
+        code,
+        "impl List for v1::{name} {{
+    type Item = v1::{item};
+    fn limit_page_size(&mut self, most: u32) {{
+        self.page_size = self.page_size.min(most);
+    }}
+    fn items(page: &mut Self::Response) -> &mut Vec<Self::Item> {{
+        &mut page.{items}
+    }}
+    fn append(all: &mut Self::Response, page: Self::Response) {{
+        all.{items}.extend(page.{items});
+        all.meta = page.meta;
+        all.next_page_token = page.next_page_token;
+    }}
+}}"
+    )
 }
 
 /// Returns true if a message has a field of bytes or a printed sheet at any depth. `seen` ends the search in

@@ -35,6 +35,23 @@ pub trait Call: prost::Message + Clone + 'static {
     fn hints(response: &Self::Response) -> Hints;
 }
 
+/// A request whose response comes in pages.
+#[doc(hidden)]
+pub trait Paged: Call {
+    /// Makes this the request for the page after `page`. Returns false if there is none.
+    fn continue_after(&mut self, page: &Self::Response) -> bool;
+}
+
+/// A paged request that has a page size. Its items are the first repeated field of the response.
+#[doc(hidden)]
+pub trait List: Paged {
+    type Item;
+    fn limit_page_size(&mut self, most: u32);
+    fn items(page: &mut Self::Response) -> &mut Vec<Self::Item>;
+    /// Adds the items of `page` to `all`, which also takes its metadata and its token.
+    fn append(all: &mut Self::Response, page: Self::Response);
+}
+
 /// A callback that [`with_call`] invokes with the request type of a method that is known only at run time.
 pub trait WithCall {
     type Output;

@@ -25,6 +25,8 @@ pub mod letters;
 pub mod money;
 #[doc(hidden)]
 pub mod multiplex;
+#[doc(hidden)]
+pub mod pager;
 mod resumable;
 pub mod retry;
 #[cfg(feature = "search")]

@@ -3,7 +3,9 @@
 
 use crate::harness::cluster::{DevFile, NodeEntry, Pair};
 use crate::harness::people;
-use okno_client::{Answer, Call, CallError, CallOptions, Client, Connector, Settings, TlsFiles, v1 as proto};
+use okno_client::{
+    Answer, Call, CallError, CallOptions, Client, Connector, Settings, TlsFiles, pager::Pager, v1 as proto,
+};
 use proto::advance_case_request::Step;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -161,22 +163,12 @@ impl Desk {
     }
 
     pub async fn tickets(&self, office: &str) -> Result<Vec<proto::Ticket>, CallError> {
-        let mut all = Vec::new();
-        let mut page_token = String::new();
-        loop {
-            let request = proto::ListTicketsRequest {
-                office: office.into(),
-                page_size: 500,
-                page_token,
-                ..proto::ListTicketsRequest::default()
-            };
-            let page = self.call(request).await?;
-            all.extend(page.tickets);
-            if page.next_page_token.is_empty() {
-                return Ok(all);
-            }
-            page_token = page.next_page_token;
-        }
+        let request = proto::ListTicketsRequest {
+            office: office.into(),
+            page_size: 500,
+            ..proto::ListTicketsRequest::default()
+        };
+        Pager::new(request).all(|request| self.call(request)).await
     }
 }
 

@@ -6,7 +6,7 @@ use crate::harness::{desk, people};
 use crate::load::translate;
 use futures::{StreamExt, TryStreamExt};
 use okno_checks::history::{CaseSeen, Final, Link, Office, QueueSeen, Service, Setting};
-use okno_client::{CallError, v1 as proto};
+use okno_client::{CallError, pager::Pager, v1 as proto};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -55,46 +55,28 @@ async fn read_once(auditor: &Desk, node: u64, index: u64) -> Result<Final, CallE
 }
 
 async fn list(auditor: &Desk) -> Result<Vec<String>, CallError> {
-    let mut ids = Vec::new();
-    let mut page_token = String::new();
-    loop {
-        let by = proto::case_filter::By::Office(proto::case_filter::OfficeFilter {
-            office: people::BUSY_OFFICE.into(),
-            state: proto::CaseState::Unspecified.into(),
-        });
-        let request = proto::ListCasesRequest {
-            read: desk::local(),
-            filter: Some(proto::CaseFilter { by: Some(by) }),
-            page_size: PAGE,
-            page_token,
-        };
-        let page = auditor.call(request).await?;
-        ids.extend(page.cases.into_iter().map(|case| case.case_id));
-        if page.next_page_token.is_empty() {
-            return Ok(ids);
-        }
-        page_token = page.next_page_token;
-    }
+    let by = proto::case_filter::By::Office(proto::case_filter::OfficeFilter {
+        office: people::BUSY_OFFICE.into(),
+        state: proto::CaseState::Unspecified.into(),
+    });
+    let request = proto::ListCasesRequest {
+        read: desk::local(),
+        filter: Some(proto::CaseFilter { by: Some(by) }),
+        page_size: PAGE,
+        ..Default::default()
+    };
+    let cases = Pager::new(request).all(|request| auditor.call(request)).await?;
+    Ok(cases.into_iter().map(|case| case.case_id).collect())
 }
 
 async fn queues(auditor: &Desk) -> Result<BTreeMap<String, QueueSeen>, CallError> {
-    let mut tickets = Vec::new();
-    let mut page_token = String::new();
-    loop {
-        let request = proto::ListTicketsRequest {
-            read: desk::local(),
-            office: people::BUSY_OFFICE.into(),
-            page_size: 500,
-            page_token,
-            ..proto::ListTicketsRequest::default()
-        };
-        let page = auditor.call(request).await?;
-        tickets.extend(page.tickets);
-        if page.next_page_token.is_empty() {
-            break;
-        }
-        page_token = page.next_page_token;
-    }
+    let request = proto::ListTicketsRequest {
+        read: desk::local(),
+        office: people::BUSY_OFFICE.into(),
+        page_size: 500,
+        ..proto::ListTicketsRequest::default()
+    };
+    let tickets = Pager::new(request).all(|request| auditor.call(request)).await?;
     Ok(translate::queue(&tickets).map(|queue| (people::BUSY_OFFICE.to_owned(), queue)).into_iter().collect())
 }
 

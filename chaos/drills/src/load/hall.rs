@@ -10,7 +10,7 @@ use crate::harness::desk::{self, Desk};
 use crate::harness::{people, queue};
 use crate::load::journal::{self, Journal};
 use okno_checks::invariants::Invariant;
-use okno_client::{Call, CallError, v1 as proto};
+use okno_client::{Call, CallError, pager::Pager, v1 as proto};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -358,23 +358,13 @@ fn compare_tickets(
 
 /// Lists all tickets of the office from the called node's own store.
 async fn local(auditor: &Desk) -> Result<Vec<proto::Ticket>, CallError> {
-    let mut all = Vec::new();
-    let mut page_token = String::new();
-    loop {
-        let request = proto::ListTicketsRequest {
-            read: desk::local(),
-            office: OFFICE.into(),
-            page_size: PAGE,
-            page_token,
-            ..proto::ListTicketsRequest::default()
-        };
-        let page = auditor.call(request).await?;
-        all.extend(page.tickets);
-        if page.next_page_token.is_empty() {
-            return Ok(all);
-        }
-        page_token = page.next_page_token;
-    }
+    let request = proto::ListTicketsRequest {
+        read: desk::local(),
+        office: OFFICE.into(),
+        page_size: PAGE,
+        ..proto::ListTicketsRequest::default()
+    };
+    Pager::new(request).all(|request| auditor.call(request)).await
 }
 
 #[cfg(test)]

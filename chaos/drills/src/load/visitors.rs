@@ -9,7 +9,7 @@ use crate::harness::desk::{self, Desk};
 use crate::harness::office::{self, Receipt, Window};
 use crate::harness::{PATIENCE, POLL, eventually, people};
 use okno_checks::invariants::{CheckResult, Invariant};
-use okno_client::{CallError, v1 as proto};
+use okno_client::{CallError, pager::Pager, v1 as proto};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -217,18 +217,11 @@ fn lost_tickets(
 
 /// Returns the ids of all cases of an office.
 async fn cases(auditor: &Desk, office: &str) -> Vec<String> {
-    let (mut ids, mut page_token) = (Vec::new(), String::new());
-    loop {
-        let filter = proto::case_filter::OfficeFilter { office: office.to_owned(), state: 0 };
-        let filter = Some(proto::CaseFilter { by: Some(proto::case_filter::By::Office(filter)) });
-        let request = proto::ListCasesRequest { read: None, filter, page_size: 200, page_token };
-        let page = auditor.call(request).await.expect("cases are listed");
-        ids.extend(page.cases.into_iter().map(|case| case.case_id));
-        if page.next_page_token.is_empty() {
-            return ids;
-        }
-        page_token = page.next_page_token;
-    }
+    let filter = proto::case_filter::OfficeFilter { office: office.to_owned(), state: 0 };
+    let filter = Some(proto::CaseFilter { by: Some(proto::case_filter::By::Office(filter)) });
+    let request = proto::ListCasesRequest { filter, page_size: 200, ..Default::default() };
+    let cases = Pager::new(request).all(|request| auditor.call(request)).await.expect("cases are listed");
+    cases.into_iter().map(|case| case.case_id).collect()
 }
 
 /// Windows that receive visitors one after another. A window stops at its first error.

@@ -6,39 +6,6 @@
 /// The maximum number of pages that one command fetches, in case a server never ends a list.
 const PAGES_MAX: usize = 1_000;
 
-/// Fetches all pages of a list and merges them into one response. With `at_most`, stops after that many
-/// items.
-///
-/// This is a macro because the list messages share field names (`page_token`, `next_page_token`) but no
-/// trait.
-macro_rules! every_page {
-    ($session:expr, $request:expr, $items:ident) => {
-        every_page!($session, $request, $items, at_most u32::MAX)
-    };
-    ($session:expr, $request:expr, $items:ident, at_most $most:expr) => {{
-        let (mut request, most) = ($request, $most);
-        request.page_size = request.page_size.min(most);
-        let mut response = $session.call(request.clone()).await?;
-        for fetched in 1.. {
-            let left = most.saturating_sub(u32::try_from(response.$items.len()).unwrap_or(u32::MAX));
-            if left == 0 || response.next_page_token.is_empty() {
-                break;
-            }
-            if fetched == $crate::cli::PAGES_MAX {
-                eprintln!("warning: the list is cut after {fetched} pages; narrow the request");
-                break;
-            }
-            request.page_size = request.page_size.min(left);
-            request.page_token = response.next_page_token;
-            let mut page = $session.call(request.clone()).await?;
-            response.$items.append(&mut page.$items);
-            response.next_page_token = page.next_page_token;
-            response.meta = page.meta;
-        }
-        response
-    }};
-}
-
 mod administration;
 mod attend;
 mod call;
@@ -72,7 +39,10 @@ use self::{
 };
 use crate::bench;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use okno_client::{Answer, Call, CallError, CallOptions, Client, SetupError};
+use okno_client::{
+    Answer, Call, CallError, CallOptions, Client, SetupError,
+    pager::{List, Pager, TooManyPages},
+};
 use std::process::ExitCode;
 
 /// Command-line client for an Okno cluster.
@@ -435,6 +405,38 @@ impl Session {
         let Answer { response, attempts, endpoint } = self.client.call_with(request, options).await?;
         tracing::debug!(attempts, endpoint, "answered");
         Ok(response)
+    }
+
+    /// Fetches all pages of a list and merges them into one response.
+    async fn list<C: List>(&self, request: C) -> Result<C::Response, Failure> {
+        self.list_at_most(request, u32::MAX).await
+    }
+
+    /// Like [`Self::list`], but stops after `most` items.
+    async fn list_at_most<C: List>(&self, mut request: C, most: u32) -> Result<C::Response, Failure> {
+        request.limit_page_size(most);
+        let mut pages = Pager::at_most(request, PAGES_MAX);
+        let mut all = pages.next(|request| self.call(request)).await?.unwrap_or_default();
+        loop {
+            let left = most.saturating_sub(u32::try_from(C::items(&mut all).len()).unwrap_or(u32::MAX));
+            if left == 0 {
+                break;
+            }
+            if pages.is_cut() {
+                eprintln!("warning: the list is cut after {PAGES_MAX} pages; narrow the request");
+                break;
+            }
+            pages.request.limit_page_size(left);
+            let Some(page) = pages.next(|request| self.call(request)).await? else { break };
+            C::append(&mut all, page);
+        }
+        Ok(all)
+    }
+}
+
+impl From<TooManyPages> for Failure {
+    fn from(error: TooManyPages) -> Self {
+        Self::Broken(error.to_string())
     }
 }
 

@@ -180,7 +180,7 @@ async fn list(
         page_size: 0,
         page_token: String::new(),
     };
-    let response = every_page!(session, request, tickets);
+    let response = session.list(request).await?;
     Ok(response)
 }
 
@@ -254,7 +254,7 @@ pub async fn run(session: &Session, command: QueueCommand) -> Result<(), Failure
                 day,
                 ..ListConsultationsRequest::default()
             };
-            let response = every_page!(session, request, consultations);
+            let response = session.list(request).await?;
             output::print(session.format, &response, |r| {
                 let rows = r.consultations.iter().map(|one| {
                     [

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{Catalogue, Message, input::table_error};
 use okno_application::typed::DOCUMENT_KINDS;
-use okno_client::CallError;
+use okno_client::{CallError, pager::Pager};
 use okno_proto::v1;
 use okno_tables::write;
 
@@ -162,42 +162,37 @@ pub async fn export(
         }
         Table::Cases | Table::Bookings => {
             for office in offices {
-                let mut next = Some(String::new());
-                while let Some(token) = next {
-                    let token = add_page(cluster, known, &mut export, office.to_owned(), token).await?;
-                    next = Some(token).filter(|token| !token.is_empty());
-                }
+                add_office(cluster, known, &mut export, office.to_owned()).await?;
             }
         }
     }
     Ok(export)
 }
 
-/// Adds a page of cases or bookings, and returns the next page's token.
-async fn add_page(
+/// Adds an office's cases or bookings.
+async fn add_office(
     cluster: &impl Catalogue,
     known: &Known,
     export: &mut Export,
     office: String,
-    page_token: String,
-) -> Result<String, CallError> {
+) -> Result<(), CallError> {
     if export.table == Table::Bookings {
-        let request =
-            v1::ListBookingsRequest { office, page_size: PAGE_SIZE, page_token, ..Default::default() };
-        let page = cluster.call(request).await?;
-        let expected =
-            page.bookings.into_iter().filter(|booking| booking.state() == v1::BookingState::Booked);
+        let request = v1::ListBookingsRequest { office, page_size: PAGE_SIZE, ..Default::default() };
+        let all = Pager::new(request).all(|request| cluster.call(request)).await?;
+        let expected = all.into_iter().filter(|booking| booking.state() == v1::BookingState::Booked);
         expected.for_each(|booking| export.add(bookings::write(booking, known)));
-        return Ok(page.next_page_token);
+        return Ok(());
     }
-    let page = cluster.call(v1::ExportCasesRequest { office, page_token, ..Default::default() }).await?;
-    export.blocked += page.blocked;
-    export.drafts += page.drafts;
-    export.finished += page.finished;
-    for case in page.cases {
-        export.more_parties += u32::from(case.more_parties);
-        case.left_out.iter().for_each(|what| *export.left_out.entry(what.clone()).or_default() += 1);
-        export.add(cases::write(case, known));
+    let mut pages = Pager::new(v1::ExportCasesRequest { office, ..Default::default() });
+    while let Some(page) = pages.next(|request| cluster.call(request)).await? {
+        export.blocked += page.blocked;
+        export.drafts += page.drafts;
+        export.finished += page.finished;
+        for case in page.cases {
+            export.more_parties += u32::from(case.more_parties);
+            case.left_out.iter().for_each(|what| *export.left_out.entry(what.clone()).or_default() += 1);
+            export.add(cases::write(case, known));
+        }
     }
-    Ok(page.next_page_token)
+    Ok(())
 }

@@ -3,7 +3,7 @@
 use super::{Table, cells::Cells};
 use crate::{Catalogue, codes};
 use okno_application::typed;
-use okno_client::CallError;
+use okno_client::{CallError, pager::Pager};
 use okno_proto::v1;
 use okno_tables::values::fold;
 use std::{
@@ -146,20 +146,14 @@ fn russian(text: Option<&v1::Text>) -> String {
 impl Known {
     pub async fn fetch(cluster: &impl Catalogue) -> Result<Self, CallError> {
         let mut known = Self { version: u64::MAX, ..Self::default() };
-        let mut next = Some(String::new());
-        while let Some(page_token) = next {
-            let page =
-                cluster.call(v1::ListOfficesRequest { read: None, page_size: PAGE_SIZE, page_token }).await?;
+        let mut offices = Pager::new(v1::ListOfficesRequest { page_size: PAGE_SIZE, ..Default::default() });
+        while let Some(page) = offices.next(|request| cluster.call(request)).await? {
             known.version = known.version.min(page.version);
             page.offices.into_iter().for_each(|office| known.add_office(office));
-            next = Some(page.next_page_token).filter(|token| !token.is_empty());
         }
-        next = Some(String::new());
-        while let Some(page_token) = next {
-            let request = v1::ListPeopleRequest { page_size: PAGE_SIZE, page_token, ..Default::default() };
-            let page = cluster.call(request).await?;
-            page.people.into_iter().for_each(|person| known.add_person(person));
-            next = Some(page.next_page_token).filter(|token| !token.is_empty());
+        let people = Pager::new(v1::ListPeopleRequest { page_size: PAGE_SIZE, ..Default::default() });
+        for person in people.all(|request| cluster.call(request)).await? {
+            known.add_person(person);
         }
         for service in cluster.call(v1::ListServiceSummariesRequest::default()).await?.services {
             known.add_service(&service);

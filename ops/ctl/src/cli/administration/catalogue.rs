@@ -148,7 +148,7 @@ fn listed_name(service: &Service) -> String {
 
 async fn list(session: &Session) -> Result<(), Failure> {
     let request = ListServicesRequest { read: session.read(), page_size: 200, page_token: String::new() };
-    let response = every_page!(session, request, services);
+    let response = session.list(request).await?;
     output::print(session.format, &response, |r| {
         let rows = r.services.iter().map(|s| {
             [

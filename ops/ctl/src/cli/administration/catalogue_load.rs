@@ -55,7 +55,7 @@ pub async fn load(session: &Session, args: LoadArgs) -> Result<(), Failure> {
         None => built_in(session).await?,
     };
     let request = ListServicesRequest { read: session.read(), page_size: 0, page_token: String::new() };
-    let services = every_page!(session, request, services).services;
+    let services = session.list(request).await?.services;
     let mismatches = letters::mismatches(session, &services, &letters::after(&services, &files)).await?;
     let mut is_checked = true;
     let checked = match session

@@ -52,7 +52,7 @@ pub async fn mismatches(
     then: &[Service],
 ) -> Result<Vec<PrefixMismatch>, Failure> {
     let request = ListOfficesRequest { read: session.read(), ..ListOfficesRequest::default() };
-    let offices = every_page!(session, request, offices).offices;
+    let offices = session.list(request).await?.offices;
     let mut found = Vec::new();
     for code in offices.into_iter().map(|office| office.code) {
         let request = GetOfficeRequest { read: session.read(), code: code.clone() };

@@ -371,7 +371,7 @@ async fn office(session: &Session, command: OfficeCommand) -> Result<(), Failure
         OfficeCommand::Show { code: None } => {
             let request =
                 ListOfficesRequest { read: session.read(), page_size: 0, page_token: String::new() };
-            let response = every_page!(session, request, offices);
+            let response = session.list(request).await?;
             output::print(session.format, &response, |r| {
                 let rows = r.offices.iter().map(|o| {
                     let address = if o.successor.is_empty() {
@@ -449,7 +449,7 @@ async fn person(session: &Session, command: PersonCommand) -> Result<(), Failure
         PersonCommand::Show { id: None, office } => {
             let request =
                 ListPeopleRequest { read: session.read(), office, page_size: 0, page_token: String::new() };
-            let response = every_page!(session, request, people);
+            let response = session.list(request).await?;
             output::print(session.format, &response, |r| people(&r.people));
         }
     }

@@ -11,7 +11,10 @@ use okno_application::{
     limits::VALUE_MAX,
     typed::{decimal, line, short_date},
 };
-use okno_client::v1::{self, ColumnKind};
+use okno_client::{
+    pager::Pager,
+    v1::{self, ColumnKind},
+};
 use okno_import::{IGNORED, Mapping};
 use okno_tables::{
     Certainty, Sheet, Skipped,
@@ -194,13 +197,14 @@ Ok(value) => drop(values.insert(column.code.clone(), value)),
 pub async fn run(session: &Session, args: ImportArgs) -> Result<(), Failure> {
     // Each entry is a request of its own.
     let session = &session.preliminary();
-    let mut request = v1::ListRegisterEntriesRequest {
+    let request = v1::ListRegisterEntriesRequest {
         read: session.read(),
         register: args.register,
         page_size: 200,
         ..Default::default()
     };
-    let mut page = session.call(request.clone()).await?;
+    let mut pages = Pager::new(request);
+    let mut page = pages.next(|request| session.call(request)).await?.unwrap_or_default();
     let register = page.register.take().unwrap_or_default();
     let mapping = super::mapping::read(args.mapping.as_deref())?;
     let headers = headers(&register, &mapping).map_err(Failure::Usage)?;
@@ -213,15 +217,9 @@ pub async fn run(session: &Session, args: ImportArgs) -> Result<(), Failure> {
         eprintln!("oknoctl: warning: the sheet has hidden rows or columns, or is hidden; all of it is read");
     }
     let mut existing = BTreeMap::<Vec<String>, usize>::new();
-    loop {
-        for entry in &page.entries {
-            *existing.entry(identity(&register, &entry.values)).or_default() += 1;
-        }
-        if page.next_page_token.is_empty() {
-            break;
-        }
-        request.page_token = page.next_page_token;
-        page = session.call(request.clone()).await?;
+    page.entries.extend(pages.all(|request| session.call(request)).await?);
+    for entry in &page.entries {
+        *existing.entry(identity(&register, &entry.values)).or_default() += 1;
     }
     let rows = entries.len();
     entries.retain(|(_, values)| match existing.get_mut(&identity(&register, values)) {

@@ -226,7 +226,7 @@ pub async fn register(session: &Session, command: RegisterCommand) -> Result<(),
                 page_size: 200,
                 page_token: String::new(),
             };
-            let response = every_page!(session, request, entries, at_most limit);
+            let response = session.list_at_most(request, limit).await?;
             output::print(format, &response, |r| {
                 entries(r.register.as_ref(), &r.entries, &r.next_page_token)
             });
@@ -239,7 +239,7 @@ pub async fn register(session: &Session, command: RegisterCommand) -> Result<(),
                 page_size: 200,
                 page_token: String::new(),
             };
-            let response = every_page!(session, request, entries, at_most limit);
+            let response = session.list_at_most(request, limit).await?;
             output::print(format, &response, |r| {
                 entries(r.register.as_ref(), &r.entries, &r.next_page_token)
             });
@@ -326,7 +326,7 @@ pub async fn guide(session: &Session, command: GuideCommand) -> Result<(), Failu
                 page_size: 50,
                 page_token: String::new(),
             };
-            output::print(format, &every_page!(session, request, guides), |r| {
+            output::print(format, &session.list(request).await?, |r| {
                 let articles = r
                     .guides
                     .iter()

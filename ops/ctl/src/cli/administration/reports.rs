@@ -180,7 +180,7 @@ pub async fn run(session: &Session, command: ReportCommand) -> Result<(), Failur
                 page_size: 500,
                 ..Default::default()
             };
-            output::print(format, &every_page!(session, request, facts, at_most limit), drill_down);
+            output::print(format, &session.list_at_most(request, limit).await?, drill_down);
         }
         ReportCommand::Verify(days) => verify(session, days).await?,
         ReportCommand::Export => {

@@ -110,7 +110,7 @@ pub(crate) async fn case_id(session: &Session, case: String) -> Result<String, F
 
 async fn list(session: &Session) -> Result<(), Failure> {
     let request = ListAuthoritySetsRequest { read: session.read(), page_size: 200, ..Default::default() };
-    output::print(session.format, &every_page!(session, request, sets), |r| sets(&r.sets));
+    output::print(session.format, &session.list(request).await?, |r| sets(&r.sets));
     Ok(())
 }
 

@@ -96,8 +96,7 @@ pub async fn run(session: &Session, args: ListArgs) -> Result<(), Failure> {
         page_size: args.page_size,
         page_token: args.page_token,
     };
-    let response =
-        if args.all { every_page!(session, request, cases) } else { session.call(request).await? };
+    let response = if args.all { session.list(request).await? } else { session.call(request).await? };
     if response.cases.is_empty() {
         eprintln!("no case was found {searched}");
     }

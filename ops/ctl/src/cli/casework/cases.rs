@@ -316,7 +316,7 @@ async fn history(session: &Session, case: String) -> Result<(), Failure> {
         page_size: 0,
         page_token: String::new(),
     };
-    let response = every_page!(session, request, events);
+    let response = session.list(request).await?;
     output::print(session.format, &response, |r| {
         let rows = r
             .events

@@ -359,7 +359,7 @@ pub async fn complaint(session: &Session, command: ComplaintCommand) -> Result<(
                 page_size: 200,
                 page_token: String::new(),
             };
-            output::print(format, &every_page!(session, request, complaints), |r| {
+            output::print(format, &session.list(request).await?, |r| {
                 let rows = r.complaints.iter().map(|one| {
                     let ground = output::enum_name(one.ground().as_str_name(), GROUND);
                     [

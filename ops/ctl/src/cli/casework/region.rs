@@ -6,9 +6,12 @@ use crate::cli::{
     output::{self, enum_name, table},
 };
 use clap::{Args, Subcommand};
-use okno_client::v1::{
-    self,
-    case_filter::{By, TextFilter},
+use okno_client::{
+    pager::Pager,
+    v1::{
+        self,
+        case_filter::{By, TextFilter},
+    },
 };
 
 #[derive(Debug, Subcommand)]
@@ -87,17 +90,15 @@ pub async fn run(session: &Session, command: RegionCommand) -> Result<(), Failur
 }
 
 async fn search(session: &Session, by: Option<By>) -> Result<v1::SearchRegionResponse, Failure> {
-    let mut request = v1::SearchRegionRequest {
+    let mut pages = Pager::new(v1::SearchRegionRequest {
         read: session.read(),
         filter: Some(v1::CaseFilter { by }),
         page_token: String::new(),
-    };
-    let mut found = session.call(request.clone()).await?;
-    while !found.next_page_token.is_empty() {
-        request.page_token = found.next_page_token;
-        let earlier = found.cases;
-        found = session.call(request.clone()).await?;
-        found.cases.splice(..0, earlier);
+    });
+    let mut found = v1::SearchRegionResponse::default();
+    while let Some(mut page) = pages.next(|request| session.call(request)).await? {
+        page.cases.splice(..0, found.cases);
+        found = page;
     }
     Ok(found)
 }

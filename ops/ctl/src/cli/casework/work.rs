@@ -183,8 +183,7 @@ async fn list(session: &Session, args: ListArgs) -> Result<(), Failure> {
         page_token: args.page_token,
         counts_only: false,
     };
-    let response =
-        if args.all { every_page!(session, request, cases) } else { session.call(request).await? };
+    let response = if args.all { session.list(request).await? } else { session.call(request).await? };
     if response.order() != order {
         eprintln!("there are too many cases to sort by deadline, so the oldest come first");
     }
@@ -224,7 +223,7 @@ async fn cases_to_assign(session: &Session, args: &AssignArgs) -> Result<Vec<v1:
         let filter =
             Some(v1::WorkFilter { officers: args.from.iter().cloned().collect(), ..Default::default() });
         let request = v1::ListWorkRequest { filter, page_size: 200, ..Default::default() };
-        return Ok(every_page!(session, request, cases).cases);
+        return Ok(session.list(request).await?.cases);
     }
     let mut cases = Vec::new();
     for case in &args.cases {

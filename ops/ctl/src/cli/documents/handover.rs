@@ -178,7 +178,7 @@ pub async fn transfer(session: &Session, command: TransferCommand) -> Result<(),
                 page_size: 200,
                 ..Default::default()
             };
-            output::print(format, &every_page!(session, request, cases), |r| {
+            output::print(format, &session.list(request).await?, |r| {
                 let rows = r.cases.iter().map(|ready| {
                     let case = ready.case.clone().unwrap_or_default();
                     let issuer =
@@ -253,7 +253,7 @@ pub async fn transfer(session: &Session, command: TransferCommand) -> Result<(),
                 page_size: 100,
                 ..Default::default()
             };
-            output::print(format, &every_page!(session, request, transfers, at_most limit), transfers_table);
+            output::print(format, &session.list_at_most(request, limit).await?, transfers_table);
         }
         TransferCommand::Set { case } => {
             let case_id = cases::resolve_case_id(session, case).await?;
@@ -273,7 +273,7 @@ pub async fn inbox(session: &Session, command: InboxCommand) -> Result<(), Failu
         InboxCommand::List { office } => {
             let request =
                 v1::ListInboxRequest { read: session.read(), office, page_size: 200, ..Default::default() };
-            output::print(session.format, &every_page!(session, request, entries), inbox_table);
+            output::print(session.format, &session.list(request).await?, inbox_table);
             return Ok(());
         }
         InboxCommand::Ask { case, what, until } => {

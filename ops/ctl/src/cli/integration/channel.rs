@@ -184,7 +184,7 @@ pub async fn run(session: &Session, command: ChannelCommand) -> Result<(), Failu
         ChannelCommand::DeadLetters { channel } => {
             let (page_size, page_token) = (PAGE_SIZE, String::new());
             let request = ListDeadLettersRequest { channel, page_size, page_token, read: session.read() };
-            let response = every_page!(session, request, letters);
+            let response = session.list(request).await?;
             output::print(session.format, &response, dead_table);
         }
         ChannelCommand::Redrive(DeadLetterArgs { channel, messages, oldest }) => {
@@ -216,7 +216,7 @@ pub async fn run(session: &Session, command: ChannelCommand) -> Result<(), Failu
         ChannelCommand::Parked { channel } => {
             let (page_size, page_token) = (PAGE_SIZE, String::new());
             let request = ListParkedLettersRequest { channel, page_size, page_token, read: session.read() };
-            let response = every_page!(session, request, letters);
+            let response = session.list(request).await?;
             output::print(session.format, &response, parked_table);
         }
         ChannelCommand::Recheck { channel } => {

@@ -91,7 +91,7 @@ pub async fn request(session: &Session, command: RequestCommand) -> Result<(), F
         RequestCommand::Waiting { office } => {
             let request =
                 v1::ListWaitingRequestsRequest { read, office, page_size: 200, page_token: String::new() };
-            output::print(format, &every_page!(session, request, requests), |r| {
+            output::print(format, &session.list(request).await?, |r| {
                 let rows = r.requests.iter().map(|one| {
                     let asked = one.request.clone().unwrap_or_default();
                     let sent = way(asked.sent_by.as_ref());

@@ -21,7 +21,7 @@ pub struct JournalArgs {
 pub async fn run(session: &Session, args: JournalArgs) -> Result<(), Failure> {
     let request =
         ListSystemEventsRequest { read: session.read(), page_size: PAGE_SIZE, page_token: String::new() };
-    let response = every_page!(session, request, events, at_most args.last);
+    let response = session.list_at_most(request, args.last).await?;
     output::print(session.format, &response, |r| {
         let rows = r.events.iter().map(|event| {
             let by =

@@ -117,7 +117,7 @@ pub async fn run(session: &Session, command: BookingCommand) -> Result<(), Failu
             let read = session.read();
             let request =
                 ListBookingsRequest { read, office, day, hindered, ..ListBookingsRequest::default() };
-            let response = every_page!(session, request, bookings);
+            let response = session.list(request).await?;
             output::print(session.format, &response, |r| match offset {
                 Some(offset) => bookings(&r.bookings, offset),
                 None => {

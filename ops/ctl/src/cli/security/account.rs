@@ -87,7 +87,7 @@ fn replaced_entry(before: &OfficePerson, args: &PersonArgs) -> Option<String> {
 async fn has_account(session: &Session, id: &str) -> Result<bool, Failure> {
     let request =
         ListAccountsRequest { kind: AccountKind::Operator.into(), page_size: 500, ..Default::default() };
-    Ok(every_page!(session, request, accounts).accounts.iter().any(|account| account.id == id))
+    Ok(session.list(request).await?.accounts.iter().any(|account| account.id == id))
 }
 
 async fn add(session: &Session, args: &PersonArgs) -> Result<(), Failure> {
@@ -174,7 +174,7 @@ pub async fn run(session: &Session, command: AccountCommand) -> Result<(), Failu
         }
         AccountCommand::List => {
             let request = ListAccountsRequest { read: session.read(), page_size: 500, ..Default::default() };
-            let response = every_page!(session, request, accounts);
+            let response = session.list(request).await?;
             output::print(session.format, &response, |response| {
                 let rows = response.accounts.iter().map(|account| {
                     let kind =

@@ -130,7 +130,7 @@ pub async fn run(session: &Session, command: AuditCommand) -> Result<(), Failure
                 page_size: 500,
                 page_token: String::new(),
             };
-            output::print(format, &every_page!(session, request, records, at_most limit), |r| {
+            output::print(format, &session.list_at_most(request, limit).await?, |r| {
                 let rows = r.records.iter().map(|one| {
                     let (at, what) = (output::timestamp(one.at.as_ref()), one.description.clone());
                     plain([
@@ -153,7 +153,7 @@ pub async fn run(session: &Session, command: AuditCommand) -> Result<(), Failure
                 page_size: 500,
                 page_token: String::new(),
             };
-            output::print(format, &every_page!(session, request, people), |r| {
+            output::print(format, &session.list(request).await?, |r| {
                 let rows = r.people.iter().map(|one| {
                     let access = match (one.changed, one.listed_only) {
                         (true, _) => "changed",
@@ -230,7 +230,7 @@ async fn rights(session: &Session, unused_days: u32) -> Result<(), Failure> {
         page_size: 500,
         page_token: String::new(),
     };
-    output::print(session.format, &every_page!(session, request, holders), |r| {
+    output::print(session.format, &session.list(request).await?, |r| {
         let rows = r.holders.iter().map(|one| {
             let grant = one.grant.as_ref().map(grant);
             [

@@ -7,7 +7,7 @@ use crate::cli::{
     output,
 };
 use clap::Args;
-use okno_client::v1;
+use okno_client::{pager::Pager, v1};
 use std::path::PathBuf;
 
 const PAGE: u32 = 1_000;
@@ -145,16 +145,16 @@ pub async fn erase(session: &Session, args: EraseArgs) -> Result<(), Failure> {
 }
 
 pub async fn list(session: &Session, selection: Selection) -> Result<(), Failure> {
-    let response = every_page!(session, selection.into_request(session, false), records);
+    let response = session.list(selection.into_request(session, false)).await?;
     output::print(session.format, &response, |r| records(&r.records));
     Ok(())
 }
 
 pub async fn act(session: &Session, args: ActArgs) -> Result<(), Failure> {
-    let mut request = args.selection.into_request(session, true);
+    let mut pages = Pager::at_most(args.selection.into_request(session, true), PAGES_MAX);
     let mut files = Vec::new();
     for part in 1..=PAGES_MAX {
-        let page = session.call(request.clone()).await?;
+        let Some(page) = pages.next(|request| session.call(request)).await? else { break };
         if !page.records.is_empty() {
             std::fs::create_dir_all(&args.out).map_err(|error| path_error(&args.out, &error))?;
             for (name, sheet) in [("act", &page.act), ("log-extract", &page.log_extract)] {
@@ -162,10 +162,6 @@ pub async fn act(session: &Session, args: ActArgs) -> Result<(), Failure> {
                 write_new(&path, sheet.as_bytes())?;
                 files.push(path.display().to_string());
             }
-        }
-        request.page_token = page.next_page_token;
-        if request.page_token.is_empty() {
-            break;
         }
     }
     if files.is_empty() {
@@ -176,7 +172,7 @@ pub async fn act(session: &Session, args: ActArgs) -> Result<(), Failure> {
         output::Format::Json => format!("{:#}", serde_json::json!({ "files": files })),
         output::Format::Table => files.join("\n"),
     });
-    if request.page_token.is_empty() {
+    if !pages.is_cut() {
         Ok(())
     } else {
         Err(Failure::Broken("the period has more records: continue with a later --from".to_owned()))

@@ -70,7 +70,7 @@ pub async fn run(session: &Session, command: PrivacyCommand) -> Result<(), Failu
         }
         PrivacyCommand::Holds => {
             let request = v1::ListHoldsRequest { read, page_size: 200, page_token: String::new() };
-            output::print(format, &every_page!(session, request, records), |r| records(&r.records));
+            output::print(format, &session.list(request).await?, |r| records(&r.records));
         }
         PrivacyCommand::Erase(args) => erase::erase(session, args).await?,
         PrivacyCommand::Erased(selection) => erase::list(session, selection).await?,

@@ -147,7 +147,7 @@ pub async fn run(session: &Session, command: RequestCommand) -> Result<(), Failu
                 page_size: 200,
                 page_token: String::new(),
             };
-            output::print(format, &every_page!(session, request, requests), |r| {
+            output::print(format, &session.list(request).await?, |r| {
                 let row = |one: &v1::PrivacyRequest| {
                     let v1::PrivacyRequest { number, kind, reference, received_on, .. } = one.clone();
                     [number, kind, reference, received_on, due(one.deadline.as_ref()), state(one)]
