@@ -2,7 +2,7 @@
 //! without a byte order mark or indentation, and with any line endings. For other formats, the error names
 //! the format and explains how to convert it.
 
-use crate::diagnose::Diagnostic;
+use crate::{atomic, diagnose::Diagnostic};
 use rustls_pki_types::{
     CertificateDer, CertificateRevocationListDer, PrivateKeyDer,
     pem::{PemObject, SectionKind},
@@ -10,7 +10,7 @@ use rustls_pki_types::{
 use std::{
     fs,
     io::{self, Write},
-    os::unix::fs::{OpenOptionsExt, PermissionsExt},
+    os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
 };
 
@@ -51,15 +51,8 @@ pub fn check_permissions(key: &Path) -> Option<Diagnostic> {
 
 /// Writes a file atomically. If `secret` is set, only its owner can read it.
 pub fn write(path: &Path, text: &str, secret: bool) -> io::Result<()> {
-    let mut temp = path.as_os_str().to_owned();
-    temp.push(".new");
-    // A leftover from an interrupted run may have other permissions.
-    let _ = fs::remove_file(&temp);
     let mode = if secret { 0o600 } else { 0o644 };
-    let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(&temp)?;
-    file.write_all(text.as_bytes())?;
-    file.sync_all()?;
-    fs::rename(&temp, path)
+    atomic::write(path, mode, |file| file.write_all(text.as_bytes()))
 }
 
 /// Parses all certificates in a file, in order. Fails if there are none.

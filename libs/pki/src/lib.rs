@@ -11,6 +11,7 @@
 //!
 //! This crate knows nothing about settings, addresses or alarms; the calling program adds that context.
 
+pub mod atomic;
 mod authority;
 mod diagnose;
 pub mod files;

@@ -10,6 +10,7 @@
 
 use crate::uptime;
 use okno_cluster::{ClusterHandle, TimeLimit, core::clock::STEP_MS};
+use okno_pki::atomic;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -305,10 +306,9 @@ impl TimeGuard {
         if written.as_ref().is_some_and(is_current) {
             return Ok(());
         }
-        let temporary = self.file.with_extension("new");
-        let mut file = std::fs::File::create(&temporary)?;
-        file.write_all(&serde_json::to_vec(&saved)?).and_then(|()| file.sync_all())?;
-        std::fs::rename(temporary, &self.file).map(|()| *written = Some((saved, is_held)))
+        atomic::write(&self.file, 0o666, |file| file.write_all(&serde_json::to_vec(&saved)?))?;
+        *written = Some((saved, is_held));
+        Ok(())
     }
 
     /// Notes the time in an outside caller's request id. A retry's id may be old, so it counts only if it shows this host's

@@ -19,6 +19,7 @@
 
 use crate::settings::Settings;
 use okno_ops::volume;
+use okno_pki::atomic;
 use okno_storage::{
     error::{ENGINE, StorageError},
     identity::{FileIdentityMedium, Identity, IdentityExt, IdentityRecord, Member},
@@ -133,11 +134,10 @@ fn chown_to_owner(directory: &Path, name: &str) {
 pub fn write_atomically(directory: &Path, name: &str, mut text: Vec<u8>) -> io::Result<()> {
     text.push(b'\n');
     let temporary = format!("{name}.new");
-    let mut file = File::create(directory.join(&temporary))?;
-    file.write_all(&text)?;
-    file.sync_all()?;
-    chown_to_owner(directory, &temporary);
-    std::fs::rename(directory.join(&temporary), directory.join(name))?;
+    atomic::write_through(&directory.join(&temporary), &directory.join(name), 0o666, |file| {
+        chown_to_owner(directory, &temporary);
+        file.write_all(&text)
+    })?;
     File::open(directory)?.sync_all()
 }
 

@@ -1,7 +1,7 @@
 //! An authority for trying things out, with good and bad certificates. Its signatures have no legal force.
 
+use okno_pki::atomic;
 use std::io::Write as _;
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
@@ -215,15 +215,6 @@ fn save(folder: &Path, name: &str, key: &Key) -> Result<()> {
 
 /// Writes a file atomically, because a running signer may be reading it.
 fn write(path: &Path, bytes: &[u8], mode: u32) -> Result<()> {
-    let part = path.with_added_extension("part");
-    let written = std::fs::File::options()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .mode(mode)
-        .open(&part)
-        .and_then(|mut file| file.write_all(bytes));
-    written
-        .and_then(|()| std::fs::rename(&part, path))
+    atomic::write(path, mode, |file| file.write_all(bytes))
         .with_context(|| format!("cannot write {}", path.display()))
 }

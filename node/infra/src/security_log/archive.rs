@@ -7,11 +7,11 @@
 
 use super::{SecurityLogError, SecuritySection, chain::rotated_files};
 use crate::error_chain;
+use okno_pki::atomic;
 use parking_lot::Mutex;
 use std::{
-    fs::{self, File, OpenOptions},
+    fs::{self, File},
     io,
-    os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
     sync::{
         Arc,
@@ -129,11 +129,9 @@ fn move_to_archive(path: &Path, archive: &Path) -> io::Result<()> {
             return Err(io::Error::new(io::ErrorKind::AlreadyExists, detail));
         }
     } else {
-        let mut copy =
-            OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&partial)?;
-        io::copy(&mut File::open(path)?, &mut copy)?;
-        copy.sync_all()?;
-        fs::rename(&partial, &target)?;
+        atomic::write_through(&partial, &target, 0o600, |copy| {
+            io::copy(&mut File::open(path)?, copy).map(drop)
+        })?;
         File::open(archive)?.sync_all()?;
     }
     fs::remove_file(path)

@@ -6,12 +6,12 @@
 //! file, and its first available line is trusted.
 
 use super::{Event, FILE, SecurityLogError};
+use okno_pki::atomic;
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use std::{
-    fs::{File, OpenOptions},
+    fs::File,
     io::{BufRead, BufReader, ErrorKind, Write},
-    os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
 };
 
@@ -122,11 +122,7 @@ pub fn verify(directory: &Path, archive: Option<&Path>) -> Result<VerifiedChain,
 
 /// Atomically stores the chain's head in [`END_FILE`], so that the chain can continue without the rotated files.
 pub(super) fn write_end(directory: &Path, end: &Head) -> std::io::Result<()> {
-    let temporary = directory.join(format!("{END_FILE}.new"));
-    let mut file = OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&temporary)?;
-    file.write_all(&serde_json::to_vec(end)?)?;
-    file.sync_all()?;
-    std::fs::rename(&temporary, directory.join(END_FILE))
+    atomic::write(&directory.join(END_FILE), 0o600, |file| file.write_all(&serde_json::to_vec(end)?))
 }
 
 fn read_end(directory: &Path) -> Result<Option<Head>, SecurityLogError> {

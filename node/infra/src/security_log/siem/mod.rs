@@ -14,12 +14,12 @@ pub use settings::{SiemFormat, SiemSection};
 
 use self::{connection::Connection, message::Encoder, tail::Tail};
 use super::SecuritySection;
+use okno_pki::atomic;
 use parking_lot::Mutex;
 use std::{
     collections::VecDeque,
-    fs::{self, OpenOptions},
+    fs,
     io::{self, Write},
-    os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
     sync::{
         Arc,
@@ -227,11 +227,7 @@ fn read_cursor(directory: &Path, head: u64) -> u64 {
 }
 
 fn write_cursor(directory: &Path, sequence: u64) -> io::Result<()> {
-    let temporary = directory.join(format!("{CURSOR_FILE}.new"));
-    let mut file = OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&temporary)?;
-    writeln!(file, "{sequence}")?;
-    file.sync_all()?;
-    fs::rename(&temporary, directory.join(CURSOR_FILE))
+    atomic::write(&directory.join(CURSOR_FILE), 0o600, |file| writeln!(file, "{sequence}"))
 }
 
 #[cfg(test)]

@@ -15,11 +15,12 @@ use super::{
     segment::{Reader, SegmentName},
 };
 use crate::security_log::SecurityLogError;
+use okno_pki::atomic;
 use std::{
     collections::BTreeSet,
-    fs::{self, File, OpenOptions},
+    fs::File,
     io::{self, Write},
-    os::unix::fs::{FileExt, OpenOptionsExt},
+    os::unix::fs::FileExt,
     path::PathBuf,
 };
 
@@ -203,13 +204,7 @@ impl Trail {
         let bytes: Vec<[u8; 8]> = all.into_iter().map(u64::to_le_bytes).collect();
         self.make_directory()?;
         let temporary = self.0.directory.join("index.new");
-        let write = || {
-            let mut file =
-                OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&temporary)?;
-            file.write_all(bytes.as_flattened())?;
-            file.sync_data()?;
-            fs::rename(&temporary, self.path(name, "index"))
-        };
-        write().map_err(at(&temporary))
+        let fill = |file: &mut File| file.write_all(bytes.as_flattened());
+        atomic::write_through(&temporary, &self.path(name, "index"), 0o600, fill).map_err(at(&temporary))
     }
 }
