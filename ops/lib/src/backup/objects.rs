@@ -13,7 +13,8 @@ use super::{
     target::{Folder, WorkLock},
     throttle::Throttle,
 };
-use sha2::{Digest, Sha256};
+// Hashing is most of a restore's work, and `ring` is faster than `sha2` on processors without SHA instructions.
+use ring::digest::{Context, SHA256};
 use std::{
     collections::BTreeMap,
     fs::File,
@@ -60,13 +61,13 @@ impl Write for SyncingFile {
 /// A writer that hashes and counts the bytes it passes to `into`.
 pub struct HashingWriter<W> {
     pub into: W,
-    pub hash: Sha256,
+    pub hash: Context,
     pub bytes: u64,
 }
 
 impl<W: Write> HashingWriter<W> {
     pub fn new(into: W) -> Self {
-        Self { into, hash: Sha256::new(), bytes: 0 }
+        Self { into, hash: Context::new(&SHA256), bytes: 0 }
     }
 }
 
@@ -85,7 +86,7 @@ impl<W: Write> Write for HashingWriter<W> {
 /// A reader that hashes and counts the bytes it reads from `from`.
 struct HashingReader<'a, R> {
     from: R,
-    hash: &'a mut Sha256,
+    hash: &'a mut Context,
     bytes: &'a mut u64,
 }
 
@@ -98,8 +99,8 @@ impl<R: Read> Read for HashingReader<'_, R> {
     }
 }
 
-pub fn sum(hash: Sha256) -> String {
-    hex::encode(hash.finalize())
+pub fn sum(hash: Context) -> String {
+    hex::encode(hash.finish())
 }
 
 /// Returns the path of the object with the given plaintext hash and recipient set.
@@ -228,7 +229,7 @@ pub fn store(
     let io = BackupError::io(&location);
     let staged = folder.medium().stage(&lock.temporary(), &location)?;
     let mut seal = recipients.seal(HashingWriter::new(staged)).map_err(&io)?;
-    let mut again = (Sha256::new(), 0);
+    let mut again = (Context::new(&SHA256), 0);
     let opened = File::open(source).map_err(BackupError::io(source))?;
     // A file of the audit trail may have grown since it was hashed.
     let reader = HashingReader { from: opened.take(size), hash: &mut again.0, bytes: &mut again.1 };
@@ -308,7 +309,7 @@ pub fn fetch(
     if size != entry.stored_size && !forms.iter().any(|(other, _)| size == *other) {
         return Err(damaged(format!("has {size} bytes, {} were written", entry.stored_size)));
     }
-    let (mut read, mut read_bytes) = (Sha256::new(), 0);
+    let (mut read, mut read_bytes) = (Context::new(&SHA256), 0);
     let mut content = HashingWriter::new(match into {
         Some(path) => Box::new(File::create_new(path).map_err(BackupError::io(path))?) as Box<dyn Write>,
         None => Box::new(io::sink()),

@@ -6,7 +6,7 @@ use okno_settings::{ByteSize, InvalidSetting, at_least, between, section};
 use std::{path::PathBuf, time::Duration};
 
 section! {
-    /// Backups of data and software, and the log archive between them (R-R6).
+    /// Backups of data and software, and the log archive between them.
     pub struct BackupSection {
         /// Absolute path of the backup directory, on a separate medium and initialized with `oknoctl backup
         /// init`. Several nodes may share one directory. Without it and without `bucket`, this node takes no backups.
