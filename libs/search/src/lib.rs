@@ -23,3 +23,4 @@ mod words;
 pub use index::{Document, Hit, Index};
 pub use query::QUERY_CHARS_MAX;
 pub use situations::{SITUATIONS, Situation};
+pub use spelling::readings;

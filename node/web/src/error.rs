@@ -18,6 +18,7 @@ use axum::{
 };
 use http::{Method, StatusCode, header};
 use maud::{Markup, html};
+use okno_client::reason;
 use okno_client::{CallError, Class};
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -75,12 +76,16 @@ impl PageError {
     /// page and then continues.
     pub fn sign_in(l: Language) -> Self {
         let text = l.t("Сеанс закончился, войдите снова", "The session has ended: sign in again");
-        Self { status: StatusCode::UNAUTHORIZED, reason: "SESSION_OVER".to_owned(), ..Self::new(l, text) }
+        Self {
+            status: StatusCode::UNAUTHORIZED,
+            reason: reason::SESSION_OVER.to_owned(),
+            ..Self::new(l, text)
+        }
     }
 
     pub fn of(l: Language, error: &CallError) -> Self {
         let problem = error.problem();
-        if problem.reason == "SESSION_OVER" {
+        if problem.reason == reason::SESSION_OVER {
             return Self::sign_in(l);
         }
         let refused = error.class() == Class::Refused;
@@ -106,7 +111,7 @@ impl PageError {
 
     /// Returns true if the call needs the cluster and the office is offline.
     pub fn needs_link(&self) -> bool {
-        self.is("LINE_NEEDED")
+        self.is(reason::LINE_NEEDED)
     }
 
     /// Renders the note that stands for an optional section, so that a failure does not look like "nothing there". It is

@@ -6,14 +6,15 @@
 //!
 //! Code map:
 //! - `listener`: connections, TLS, and their limits.
-//! - `server`, `routing`: headers and routes.
+//! - `server`, `routing`, `roles`: headers, routes, and who may use them.
+//! - `prelude`: the page kit, which every screen imports.
 //! - `site`: the browser's address, host name and scheme behind proxies, and the origin check.
 //! - `browsers`: the oldest supported browsers.
 //! - `assets`: the script, the service worker and the style sheet.
 //! - `brand`, `look`: the region's name, emblem and colours, and how the layouts get them.
 //! - `visit`: identifies the person or device behind a request.
 //! - `error`: displays failed calls.
-//! - `forms`: request ids and secrets of forms.
+//! - `forms`: declared forms, posted and stored fields, request ids and secrets.
 //! - `ui`: the page layout and its components, in Russian and English.
 //! - `live`: a page's WebSocket, which carries live updates and renews the workstation's lease.
 //! - `hall`: the queue state shared by all open pages of an office.
@@ -37,6 +38,8 @@ mod listener;
 mod live;
 mod look;
 mod office;
+mod prelude;
+mod roles;
 mod routing;
 mod screens;
 mod server;
@@ -56,5 +59,5 @@ pub use tls::TlsFiles;
 
 /// Returns axum's description of the screens' routes, from which tests learn the paths and their methods.
 pub fn describe_routes() -> String {
-    format!("{:?}", screens::routes())
+    format!("{:?}", screens::routes().into_router())
 }

@@ -22,6 +22,7 @@ use axum::{
     response::Response,
 };
 use futures::{SinkExt, StreamExt, stream::SplitSink};
+use okno_client::reason;
 use okno_client::{
     read_error,
     v1::{
@@ -110,7 +111,7 @@ impl Notices {
             Ok(Some(message)) => Some(message),
             ended => {
                 self.rights_changed =
-                    ended.is_err_and(|status| read_error(&status).reason() == "RIGHTS_CHANGED");
+                    ended.is_err_and(|status| read_error(&status).reason() == reason::RIGHTS_CHANGED);
                 self.stream = None;
                 self.retry_at = Instant::now() + RETRY_DELAY;
                 None
@@ -119,7 +120,7 @@ impl Notices {
     }
 
     fn opened(&mut self, stream: Result<Streaming<v1::WatchNoticesResponse>, okno_client::CallError>) {
-        let offline = stream.as_ref().is_err_and(|error| error.reason() == "LINE_NEEDED");
+        let offline = stream.as_ref().is_err_and(|error| error.reason() == reason::LINE_NEEDED);
         self.stream = stream.ok();
         self.retry_at = Instant::now() + if offline { OFFLINE_RETRY_DELAY } else { RETRY_DELAY };
     }
@@ -172,7 +173,7 @@ async fn next_lease_state(lease: &mut Option<Lease>, retry_at: Instant) -> Lease
         Ok(Some(v1::AttachResponse { message: Some(Down::Lease(_) | Down::Notice(_)) })) => {
             LeaseState::Renewed
         }
-        Err(status) if read_error(&status).reason() == "LEASE_LOST" => LeaseState::TakenOver,
+        Err(status) if read_error(&status).reason() == reason::LEASE_LOST => LeaseState::TakenOver,
         _ => LeaseState::Lost,
     }
 }
@@ -204,7 +205,7 @@ impl Page {
     async fn run(mut self, mut up: futures::stream::SplitStream<WebSocket>, mut stop: Stop) {
         let app = self.signed.visit.app.clone();
         let mut link = LinkWatch::of(&app.settings);
-        let officer = ["officer", "head"].contains(&self.signed.me.role.as_str());
+        let officer = self.signed.is_among(crate::roles::CLERKS);
         let office = self.signed.office().ok().filter(|_| officer).cloned();
         let enter = |office: &v1::Office| {
             app.halls.subscribe(&office.code, self.signed.client.clone(), &app.settings)
@@ -272,7 +273,7 @@ impl Page {
                             // A new stream starts with the currently active notices.
                             active.clear();
                             let opened = self.signed.client.watch_notices(None).await;
-                            if opened.as_ref().is_err_and(|error| error.reason() == "SESSION_OVER") {
+                            if opened.as_ref().is_err_and(|error| error.reason() == reason::SESSION_OVER) {
                                 self.send_text("{\"over\":true}").await;
                                 return;
                             }

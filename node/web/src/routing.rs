@@ -1,13 +1,41 @@
-//! Replacements for axum's `get` and `post` that box the handler, so that axum's services are compiled once instead of once
+//! The routes of the screens. `get` and `post` box the handler, so that axum's services are compiled once instead of once
 //! for each of several hundred handlers.
 
-use crate::server::App;
-use axum::{extract::Request, handler::Handler, response::Response, routing::MethodRouter};
+use crate::{roles::Roles, server::App};
+use axum::{
+    Extension, Router, extract::Request, handler::Handler, response::Response, routing::MethodRouter,
+};
 use futures::future::BoxFuture;
 use std::sync::Arc;
 
 type State = Arc<App>;
 type Responding = BoxFuture<'static, Response>;
+
+/// Routes, each with the roles that the extractor `SignedIn` admits there.
+pub struct Pages(Router<State>);
+
+impl Pages {
+    pub fn new() -> Self {
+        Self(Router::new())
+    }
+
+    pub fn route(self, path: &str, roles: Roles, methods: MethodRouter<State>) -> Self {
+        Self(self.0.route(path, methods.layer(Extension(roles))))
+    }
+
+    pub fn merge(self, other: Self) -> Self {
+        Self(self.0.merge(other.0))
+    }
+
+    /// Gives the routes so far a shared value, which they take as an `Extension`.
+    pub fn sharing(self, value: Arc<impl Send + Sync + 'static>) -> Self {
+        Self(self.0.layer(Extension(value)))
+    }
+
+    pub fn into_router(self) -> Router<State> {
+        self.0
+    }
+}
 
 #[derive(Clone)]
 struct Boxed(Arc<dyn Fn(Request, State) -> Responding + Send + Sync>);

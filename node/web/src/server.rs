@@ -164,7 +164,11 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
         false => (screens::routes(), Router::new().route("/live", get(live::serve))),
     };
     Router::new()
-        .merge(pages.layer(middleware::from_fn_with_state(app.clone(), screens::office::offline_fallback)))
+        .merge(
+            pages
+                .into_router()
+                .layer(middleware::from_fn_with_state(app.clone(), screens::office::offline_fallback)),
+        )
         .merge(live_routes)
         .route("/alive", get(alive))
         .route(look::STYLE, get(look::style))

@@ -4,6 +4,7 @@
 
 use crate::{
     error::{PageError, PageResult},
+    roles::{ANYONE, Role, Roles, is_among},
     server::{App, Remote, remote_ip},
     site::Site,
     ui::Language,
@@ -13,8 +14,9 @@ use axum::{
     response::{IntoResponse, Redirect, Response},
 };
 use http::{HeaderMap, HeaderValue, header, request::Parts};
+use okno_client::reason;
 use okno_client::{Call, Client, OnBehalf, v1};
-use std::{ops::Deref, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 /// The name of the cookie that holds a person's session.
 const SESSION: &str = "okno-session";
@@ -217,48 +219,17 @@ impl SignedIn {
         self.me.feature_level >= level
     }
 
-    pub fn is(&self, role: &str) -> bool {
-        self.me.role == role
+    /// Returns the person's role, unless a later release has added it.
+    pub fn role(&self) -> Option<Role> {
+        Role::parse(&self.me.role)
     }
 
-    /// Fails unless the person has one of the given roles. The cluster enforces roles too, so this only
-    /// reports the refusal sooner.
-    pub fn require_role(&self, roles: &[&str]) -> PageResult<()> {
-        if roles.contains(&self.me.role.as_str()) {
-            return Ok(());
-        }
-        Err(PageError::new(
-            self.l,
-            self.l.t("Эта страница не для вашей роли", "This page is not for your role"),
-        ))
+    pub fn is(&self, role: Role) -> bool {
+        self.role() == Some(role)
     }
-}
 
-/// The roles that may change services.
-pub const EDITOR_ROLES: &[&str] = &["administrator", "editor"];
-
-/// A request extractor that admits only the people who may change services.
-pub struct Editor(pub SignedIn);
-
-impl Deref for Editor {
-    type Target = SignedIn;
-
-    fn deref(&self) -> &SignedIn {
-        &self.0
-    }
-}
-
-impl<S> FromRequestParts<S> for Editor
-where
-    Arc<App>: FromRef<S>,
-    S: Send + Sync,
-{
-    type Rejection = AuthRejection;
-
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, AuthRejection> {
-        let signed = SignedIn::from_request_parts(parts, state).await?;
-        signed.require_role(EDITOR_ROLES).map_err(AuthRejection::Error)?;
-        Ok(Self(signed))
+    pub fn is_among(&self, roles: Roles) -> bool {
+        is_among(&self.me.role, roles)
     }
 }
 
@@ -344,12 +315,17 @@ where
             }
         };
         let (me, workstation) = tokio::join!(get_session(&visit, &visit.session), station);
-        let me = me.map_err(|error| match error.is("SESSION_OVER") {
+        let me = me.map_err(|error| match error.is(reason::SESSION_OVER) {
             true => require_sign_in(&visit),
             false => AuthRejection::Error(error),
         })?;
         if (me.password_due || me.second_factor_due) && !parts.uri.path().starts_with("/account") {
             return Err(AuthRejection::Redirect(Redirect::to("/account")));
+        }
+        if parts.extensions.get::<Roles>().is_some_and(|roles| *roles != ANYONE && !is_among(&me.role, roles))
+        {
+            let text = visit.l.t("Эта страница не для вашей роли", "This page is not for your role");
+            return Err(AuthRejection::Error(PageError::new(visit.l, text)));
         }
         let name = workstation.as_ref().map(|station| station.id.clone()).unwrap_or_default();
         let client = visit.client_of(&visit.session, &name);
@@ -369,11 +345,12 @@ where
         if visit.device.is_empty() {
             return Err(AuthRejection::Redirect(Redirect::to("/device")));
         }
-        let me =
-            get_session(&visit, &visit.device).await.map_err(|error| match error.is("SESSION_OVER") {
+        let me = get_session(&visit, &visit.device).await.map_err(|error| {
+            match error.is(reason::SESSION_OVER) {
                 true => AuthRejection::Redirect(Redirect::to("/device")),
                 false => AuthRejection::Retry(error),
-            })?;
+            }
+        })?;
         let client = visit.client_of(&visit.device, "");
         Ok(Self { l: visit.l, me, client, visit })
     }

@@ -57,7 +57,8 @@ impl Memory {
         Ok(match method {
             "ListAuthorities" => {
                 let authorities = self.all().into_iter().filter_map(|one| one.authority).collect();
-                v1::ListAuthoritiesResponse { meta: None, authorities }.encode_to_vec()
+                v1::ListAuthoritiesResponse { agreements: Default::default(), meta: None, authorities }
+                    .encode_to_vec()
             }
             "ListServiceSummaries" => {
                 let summary = |one: v1::Service| v1::ServiceSummary { code: one.code, ..Default::default() };

@@ -27,6 +27,7 @@ pub mod money;
 pub mod multiplex;
 #[doc(hidden)]
 pub mod pager;
+pub mod reason;
 mod resumable;
 pub mod retry;
 #[cfg(feature = "search")]

@@ -296,7 +296,7 @@ pub fn case_by_name(office: &str, name: &NameKey, opened_ms: i64, applicant: u8)
 
 /// The separator between the parts of a name in a key. It sorts below every letter, so a name comes before
 /// longer names that start with it.
-const NAME_SEPARATOR: &str = "\u{1}";
+pub const NAME_SEPARATOR: &str = "\u{1}";
 
 /// Returns the key prefix of an office's cases where the first part of the name starts with `beginning`.
 pub fn case_by_name_prefix(office: &str, beginning: &str) -> Vec<u8> {

@@ -92,6 +92,22 @@ fn statistics<'a>(arrivals: impl Iterator<Item = (i64, &'a ExternalEvent)>) -> S
     queue.statistics(today, today).unwrap()
 }
 
+#[test]
+fn a_late_visit_with_one_id_counts_but_not_for_the_next_officer() {
+    let mut world = world();
+    let (events, _) = day(world.now_ms, &[(5, 1)]);
+    world.advance_to(world.now_ms + HOUR_MS);
+    world
+        .by(("operator", "anna"), |world| world.queue(OFFICE, &Command::OpenWindow { window: "1".into() }))
+        .unwrap();
+    for event in events {
+        world.queue(OFFICE, &Command::Outside(ExternalEvent { id: "visit".into(), ..event })).unwrap();
+    }
+    let queue = &world.queues[OFFICE].state;
+    let found = queue.statistics(queue.day().unwrap(), queue.day().unwrap()).unwrap();
+    assert_eq!((found.all.served, found.officers.len()), (1, 0));
+}
+
 /// Each story lists its events as they are sent: the ticket, the first letter of the kind, and the minute.
 #[test]
 fn mishaps_count_the_same_today_and_in_a_backlog() {

@@ -72,7 +72,7 @@ type Op = (u8, usize, u8, i64);
 
 fn ops(most: usize) -> impl Strategy<Value = Vec<Op>> {
     let pause = prop_oneof![12 => 0_i64..120, 4 => 120_i64..900, 1 => 900_i64..60_000];
-    vec((0_u8..30, 0_usize..12, 1_u8..3, pause), 0..most)
+    vec((0_u8..36, 0_usize..12, 1_u8..3, pause), 0..most)
 }
 
 fn in_hall(world: &World, &(what, which, window, _): &Op) -> Option<Command> {
@@ -103,6 +103,8 @@ fn in_hall(world: &World, &(what, which, window, _): &Op) -> Option<Command> {
             Command::Book { purpose: Purpose::Apply, service, category, slot_ms, reference }
         }
         27 => Command::CancelBooking { booking: booking? },
+        30..=32 => Command::Finish { ticket: held?, window, outcome: VisitOutcome::NoShow },
+        33..=35 => Command::Reinstate(any?),
         _ => Command::CheckIn { booking: booking? },
     })
 }
@@ -214,9 +216,11 @@ proptest! {
         lost in vec((ops(2), any::<bool>()), 0..5),
         alone in ops(50),
         booked in ops(20),
+        level in proptest::sample::select(vec![okno_domain::level::OFFICES, okno_domain::level::LEDGERS]),
         (by_load, slow) in (any::<bool>(), proptest::bool::weighted(0.2)),
     ) {
         let mut world = hall(by_load);
+        world.level = level;
         for op in &before {
             play(&mut world, op);
             world.advance_to(world.now_ms + op.3.min(300) * 1_000);

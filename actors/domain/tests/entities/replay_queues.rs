@@ -141,6 +141,36 @@ fn an_offline_offices_queue_accepts_only_bookings_and_pauses_timers() {
 }
 
 #[test]
+fn a_reinstated_no_show_keeps_its_place_and_counts_once_on_both_sides() {
+    let miss = |world: &mut World| {
+        let name = call(world);
+        ticket(world, &Command::Finish { ticket: name, window: "1".into(), outcome: VisitOutcome::NoShow })
+    };
+    let mut world = hall(false);
+    world.level = okno_domain::level::LEDGERS;
+    take(&mut world);
+    take(&mut world);
+    let first = miss(&mut world);
+    let mut apart = Partition::of(world);
+    apart.cluster.set_offline(true);
+    ticket(&mut apart.office, &Command::Reinstate(first.clone()));
+    serve(&mut apart.office);
+    assert_eq!(apart.conflicts(), []);
+    for world in [&mut apart.office, &mut apart.cluster] {
+        assert_eq!(states(world), ["П001 finished", "П002 waiting"]);
+        let tally = counted(world);
+        assert_eq!([tally.visits, tally.served, tally.did_not_come, tally.wait.count], [1, 1, 0, 1]);
+        assert_eq!(
+            world.queue(OFFICE, &Command::Reinstate(first.clone())).unwrap_err().reason,
+            "TICKET_STATE"
+        );
+    }
+    let second = miss(&mut apart.cluster);
+    apart.wait(moment("2026-03-02T23:55") - apart.cluster.now_ms);
+    assert_eq!(apart.cluster.queue(OFFICE, &Command::Reinstate(second)).unwrap_err().reason, "OFFICE_CLOSED");
+}
+
+#[test]
 fn days_synced_late_are_counted_separately_and_numbering_continues() {
     let mut apart = Partition::of(hall(false));
     apart.cluster.set_offline(true);

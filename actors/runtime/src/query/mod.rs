@@ -19,6 +19,7 @@ pub mod privacy;
 pub(crate) mod ratings;
 mod recent;
 pub mod registers;
+mod similar_names;
 pub(crate) mod transfers;
 pub mod work_lists;
 

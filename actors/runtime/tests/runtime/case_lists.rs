@@ -139,6 +139,39 @@ async fn cases_are_found_by_any_part_of_a_name() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_mistyped_name_gets_suggestions_of_its_own_office() {
+    let world = World::on(Node::start_at(level::LEDGERS), settings(1));
+    world.seed().await;
+    for name in ["Опечаткина Наталия", "Образцова Анна", "Образцов Пётр", "Абразцова Анна"]
+    {
+        open(&world, vec![person(name)]).await;
+    }
+    let similar = |office, text| {
+        world.runtime.query.snapshot().unwrap().similar_names(office, text).unwrap().join(", ")
+    };
+    for (typed, expected) in [
+        ("Опичаткина", "ОПЕЧАТКИНА"),
+        ("Апечаткина", "ОПЕЧАТКИНА"),
+        ("Опечакина", "ОПЕЧАТКИНА"),
+        ("Опеччаткина", "ОПЕЧАТКИНА"),
+        ("Опеачткина", "ОПЕЧАТКИНА"),
+        ("Jgtxfnrbyf Yfnfkmz", "ОПЕЧАТКИНА НАТАЛИЯ"),
+        ("Opechatkina", "ОПЕЧАТКИНА"),
+        ("Наталья Опичаткина", "ОПЕЧАТКИНА НАТАЛИЯ"),
+        ("Опичаткина Н Ю", "ОПЕЧАТКИНА Н Ю"),
+        ("J,hfpwjd G`nh", "ОБРАЗЦОВ ПЕТР"),
+        ("Убразцова Анна", "АБРАЗЦОВА АННА, ОБРАЗЦОВА АННА"),
+        ("Опечаткина Вера", ""),
+        ("Апичаткина", ""),
+        ("Опи", ""),
+    ] {
+        assert_eq!(similar("tikhaya", typed), expected, "{typed}");
+    }
+    assert_eq!(similar("tikhay", "Опичаткина"), "");
+    world.stop().await;
+}
+
 async fn search_by_parts(level: u32) {
     let world = World::on(Node::start_at(level), settings(1));
     world.seed().await;

@@ -53,8 +53,8 @@ kinds! {
     queue: queue::Command { Book CancelBooking CheckIn ImportBooking Guest ReviewBookings EraseVisitor TakeBackBooking }
     except {
         TakeTicket CallNext Begin Finish CallNumber CallAgain PutOff Redirect Bind ReturnToQueue Leave OpenWindow CloseWindow
-        StartBreak Unattended Attended CloseDay Outside SetNote Consult
-    } "They belong to the hall, which the cluster simulator runs.";
+        StartBreak Unattended Attended CloseDay Outside SetNote Consult Reinstate
+    } "They belong to the hall, which the cluster simulator and the laws of replay run.";
     guest: queue::GuestCommand { Book Move Cancel } except { SendCode UseCode } "The region of the histories sends no text messages.";
     directory: directory::Command {
         PutOffice PutWindow PutPerson RemoveOffice RemoveWindow RemovePerson PutQueueSettings PutTimetable PutRetention

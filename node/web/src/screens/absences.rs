@@ -1,29 +1,16 @@
 //! The absences and substitutes of an office's staff, which its head or an administrator enters.
 
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get_post, post},
-    screens::{lists::every, url_with},
-    server::App,
-    ui::{
-        Language, page,
-        parts::{Field, action_form, choice, empty_message, field, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{Form, Router, extract::Query, response::Redirect};
-use maud::{Markup, html};
+use crate::prelude::*;
 use okno_application::typed;
-use okno_client::v1;
-use serde::Deserialize;
-use std::sync::Arc;
 
 pub const PATH: &str = "/head/absences";
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route(PATH, get_post(show, save)).route("/head/absences/remove", post(remove))
+pub fn routes() -> Pages {
+    Pages::new().route(PATH, MANAGERS, get_post(show, save)).route(
+        "/head/absences/remove",
+        MANAGERS,
+        post(remove),
+    )
 }
 
 /// The fields of the forms. In a query, `person` and `first_day` select the absence to change.
@@ -39,14 +26,13 @@ struct Fields {
 }
 
 async fn show(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Markup> {
-    signed.require_role(&["head", "administrator"])?;
     let l = signed.l;
     let code = if query.office.is_empty() { signed.office()?.code.clone() } else { query.office.clone() };
     let office = signed.call(v1::GetOfficeRequest { read: None, code }).await?.office.unwrap_or_default();
     let all =
         signed.call(v1::ListAbsencesRequest { read: None, office: office.code.clone() }).await?.absences;
     let mut people = every!(signed.call, ListPeopleRequest { office: office.code.clone() }, people);
-    people.retain(|person| ["officer", "head"].contains(&person.role.as_str()));
+    people.retain(|person| is_among(&person.role, CLERKS));
     people.sort_by(|one, other| one.name.cmp(&other.name));
     let changed = all.iter().find(|one| one.person_id == query.person && one.first_day == query.first_day);
     let title = l.t("Отсутствия", "Absences");
@@ -72,21 +58,18 @@ fn table(signed: &SignedIn, office: &str, all: &[v1::Absence]) -> Markup {
         })
     };
     html! { table #absences {
-        thead { tr {
-            th { (l.t("Сотрудник", "Person")) } th { (l.t("Дни", "Days")) } th { (l.t("Замещает", "Substitute")) }
-            th { span.unseen { (l.t("Действия", "Actions")) } }
-        } }
+        (columns(l, &[Column::Text("Сотрудник", "Person"), Column::Text("Дни", "Days"), Column::Text("Замещает", "Substitute"), Column::Actions]))
         tbody { @for one in all {
             @let key = [("office", office), ("person", one.person_id.as_str()), ("first_day", one.first_day.as_str())];
             tr {
-                th scope="row" { (one.person_name) @if one.current { " " span.tag { (l.t("сейчас отсутствует", "absent now")) } } }
+                th scope="row" { (one.person_name) @if one.current { " " (Tag::Plain.of(l.t("сейчас отсутствует", "absent now"))) } }
                 td { (time::day(&one.first_day)) " – " (time::day(&one.last_day)) }
                 td {
                     @if one.substitute.is_empty() { (l.t("никто", "nobody")) } @else { (one.substitute_name) }
                     @if substitute_is_absent(one) { " " span.tag.bad { (l.t("тоже отсутствует", "also absent")) } }
                 }
                 td.actions {
-                    @if signed.is("head") { a href=(url_with("/cases", &[("office", office), ("officer", &one.person_id)])) { (l.t("Передать дела", "Reassign the cases")) } " " }
+                    @if signed.is(Role::Head) { a href=(url_with("/cases", &[("office", office), ("officer", &one.person_id)])) { (l.t("Передать дела", "Reassign the cases")) } " " }
                     a href=(url_with(PATH, &key)) { (l.t("Изменить", "Change")) } " "
                     (action_form("/head/absences/remove", l.t("Удалить", "Remove"), "", "small", html! {
                         @for (name, value) in key { input type="hidden" name=(name) value=(value); }

@@ -1,37 +1,19 @@
 //! A person's own account: password and second factor (R-S2).
 
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, get_post, post},
-    screens::sign_in::explain_refusal,
-    server::App,
-    ui::{
-        Language, page,
-        parts::{Field, field, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Form, Router,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, PreEscaped, html};
-use okno_client::v1;
+use crate::{prelude::*, screens::sign_in::explain_refusal};
+use maud::PreEscaped;
 use qrcode::{QrCode, render::svg};
-use serde::Deserialize;
-use std::sync::Arc;
 
 /// The number of recovery codes issued with a second factor, followed by the length of each code.
 const RECOVERY_CODES: usize = 10;
 const CODE_CHARACTERS: usize = 10;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/account", get(show))
-        .route("/account/password", post(password))
-        .route("/account/second-factor", get_post(second_factor, set_second_factor))
+pub fn routes() -> Pages {
+    Pages::new().route("/account", STAFF, get(show)).route("/account/password", STAFF, post(password)).route(
+        "/account/second-factor",
+        STAFF,
+        get_post(second_factor, set_second_factor),
+    )
 }
 
 async fn show(signed: SignedIn) -> Markup {
@@ -113,7 +95,7 @@ fn at_field(mut error: PageError, path: &str, name: &str) -> PageError {
 }
 
 pub fn wrong_password(signed: &SignedIn, mut error: PageError, field: &str) -> PageError {
-    if error.is("SIGN_IN_WRONG") {
+    if error.is(reason::SIGN_IN_WRONG) {
         let message = signed.l.t("Нынешний пароль не подходит", "The current password is wrong");
         error.text = message.to_owned();
         return error.with_field(field, message);
@@ -211,11 +193,11 @@ async fn set_second_factor(signed: SignedIn, Form(form): Form<SecondFactor>) -> 
             );
             PageError::new(signed.l, message).with_field("code", message)
         }
-        false if error.is("SECOND_FACTOR_NEEDED") && !form.phone.trim().is_empty() => {
+        false if error.is(reason::SECOND_FACTOR_NEEDED) && !form.phone.trim().is_empty() => {
             let message = error.text.clone();
             error.with_field("code", message)
         }
-        false if error.is("SECOND_FACTOR_NEEDED") => {
+        false if error.is(reason::SECOND_FACTOR_NEEDED) => {
             let message = signed.l.t("Введите код с прежнего телефона", "Type the code of the old telephone");
             PageError::new(signed.l, message).with_field("old_code", message)
         }

@@ -1,43 +1,25 @@
 //! The pages of an authority's own staff: the sets that were sent to them, and the decision on each.
 
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, get_post},
+    prelude::*,
     screens::{
-        cases::answers,
+        cases::{answers, papers::whereabouts},
         files::{self, UploadForm},
-        names, url_with,
+        names,
     },
-    server::App,
-    ui::{
-        Language, application, labels, page,
-        parts::{Field, empty_message, field, note, request},
-        time,
-    },
-    visit::SignedIn,
+    ui::application,
 };
-use crate::{screens::cases::papers::whereabouts, ui::parts::choice};
-use axum::{
-    Form, Router,
-    extract::{Path, Query},
-    response::Redirect,
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, AuthorityAction};
-use serde::Deserialize;
-use std::sync::Arc;
+use okno_client::v1::AuthorityAction;
 
-pub(super) const ROLES: &[&str] = &["authority"];
 const PAGE_SIZE: u32 = 200;
 /// The maximum number of calls that fill one page. A call may find few sets among those of other authorities.
 const CALLS_MAX: usize = 10;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/authority", get(list))
-        .route("/authority/{id}", get_post(one, handle))
-        .route("/authority/{id}/decision", files::upload_route(decide))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/authority", AUTHORITIES, get(list))
+        .route("/authority/{id}", AUTHORITIES, get_post(one, handle))
+        .route("/authority/{id}/decision", AUTHORITIES, files::upload_route(decide))
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -89,7 +71,6 @@ fn words(l: Language, action: AuthorityAction) -> (&'static str, &'static str) {
 }
 
 async fn list(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Markup> {
-    signed.require_role(ROLES)?;
     let l = signed.l;
     let mut found =
         v1::ListAuthoritySetsResponse { next_page_token: query.after.clone(), ..Default::default() };
@@ -162,10 +143,10 @@ fn table(l: Language, id: &str, title: &str, sets: &[&v1::AuthoritySet]) -> Mark
     html! { @if !sets.is_empty() { section id=(id) {
         h2 { (title) " " span.count { (sets.len()) } }
         table.cases {
-            thead { tr {
-                th { (l.t("Дело", "Case")) } th { (l.t("Заявитель", "Applicant")) } th { (l.t("Услуга", "Service")) }
-                th { (l.t("Откуда", "From")) } th { (l.t("Срок решения", "Decision due")) }
-            } }
+            (columns(l, &[
+                Column::Text("Дело", "Case"), Column::Text("Заявитель", "Applicant"), Column::Text("Услуга", "Service"),
+                Column::Text("Откуда", "From"), Column::Text("Срок решения", "Decision due"),
+            ]))
             tbody { @for set in sets { @if let Some(case) = &set.case { tr {
                 th scope="row" { a href=(format!("/authority/{}", case.case_id)) { (labels::number(&case.number)) } @if !case.old_number.is_empty() { br; small { (case.old_number) } } }
                 td { (case.applicant) @if !set.remark.is_empty() { br; strong { (set.remark) } } } td { (names::clipped(&set.service_name, names::TITLE_MAX)) }
@@ -176,7 +157,6 @@ fn table(l: Language, id: &str, title: &str, sets: &[&v1::AuthoritySet]) -> Mark
 }
 
 async fn one(signed: SignedIn, Path(id): Path<String>, Query(query): Query<Fields>) -> PageResult<Markup> {
-    signed.require_role(ROLES)?;
     let l = signed.l;
     let found = signed.call(v1::GetAuthoritySetRequest { read: None, case_id: id }).await?;
     let set = found.set.clone().unwrap_or_default();
@@ -224,7 +204,10 @@ fn documents(l: Language, case: &v1::CaseSummary, documents: &[v1::SetDocument])
         )) } }
         @if documents.is_empty() { @if !is_imported { (empty_message(l.t("Бумажных документов в комплекте нет", "The set has no paper documents"))) } }
         @else { table #documents {
-            thead { tr { th { (l.t("Документ", "Document")) } th { (l.t("Реквизиты", "Details")) } th { (l.t("Вид", "Form")) } th { (l.t("Листов", "Sheets")) } th { (l.t("Скан", "Scan")) } } }
+            (columns(l, &[
+                Column::Text("Документ", "Document"), Column::Text("Реквизиты", "Details"), Column::Text("Вид", "Form"),
+                Column::Text("Листов", "Sheets"), Column::Text("Скан", "Scan"),
+            ]))
             tbody { @for document in documents { tr {
                 th scope="row" { (document.name) } td { (document.reference) }
                 td { @if document.form() == v1::DocumentForm::Original { (l.t("оригинал", "original")) } @else { (l.t("копия", "copy")) } }
@@ -309,7 +292,7 @@ async fn send(
         signature,
     };
     signed.call(request).await.map_err(|error: PageError| {
-        let message = match error.is("FIELD_TOO_LONG") {
+        let message = match error.is(reason::FIELD_TOO_LONG) {
             true => l.t("Сократите этот текст", "Shorten this text"),
             false => l.t("Заполните это поле", "Fill in this field"),
         };

@@ -1,44 +1,25 @@
 //! The pages of a call-centre operator: the status of a caller's case, and visits to any office.
 
-use crate::screens::directory;
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get_post, post},
+    prelude::*,
     screens::{
         absences::typed_day,
         desk::bookings::{self, BookingForm},
-        names,
+        directory, names,
         reception::search::search,
-        url_with,
     },
-    server::App,
-    ui::{
-        Language, labels, page,
-        parts::{Field, empty_message, field, note, request},
-        time,
-    },
-    visit::SignedIn,
 };
-use axum::{
-    Form, Router,
-    extract::{Path, Query},
-};
-use maud::{Markup, html};
 use okno_application::typed;
-use okno_client::v1::{self, CaseState, VisitPurpose};
-use serde::Deserialize;
-use std::sync::Arc;
+use okno_client::v1::{CaseState, VisitPurpose};
 
-const ROLES: &[&str] = &["call-operator"];
 /// The maximum number of services that a search offers.
 const SERVICES_MAX: usize = 10;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/calls", get_post(find, find))
-        .route("/calls/{office}/{purpose}", get_post(choose, book))
-        .route("/calls/{office}", post(cancel))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/calls", CALL_OPERATORS, get_post(find, find))
+        .route("/calls/{office}/{purpose}", CALL_OPERATORS, get_post(choose, book))
+        .route("/calls/{office}", CALL_OPERATORS, post(cancel))
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -52,7 +33,6 @@ struct Fields {
 }
 
 async fn find(signed: SignedIn, Form(form): Form<Fields>) -> PageResult<Markup> {
-    signed.require_role(ROLES)?;
     let l = signed.l;
     let expected = l.t(
         "Номер дела, телефон, СНИЛС, ИНН или паспорт заявителя",
@@ -61,7 +41,7 @@ async fn find(signed: SignedIn, Form(form): Form<Fields>) -> PageResult<Markup> 
     let found = match form.q.trim() {
         "" => None,
         text => match signed.call(v1::FindCaseStatusRequest { read: None, query: text.to_owned() }).await {
-            Err(error) if error.is("FIELD_INVALID") => {
+            Err(error) if error.is(reason::FIELD_INVALID) => {
                 let message = l.t(
                     "Введите один номер: по фамилии искать нельзя",
                     "Enter one number: a search by name is not possible",
@@ -86,7 +66,7 @@ async fn find(signed: SignedIn, Form(form): Form<Fields>) -> PageResult<Markup> 
             input #narrow type="search" data-narrow="#offices" autocomplete="off";
         }
         table {
-            thead { tr { th { (l.t("Офис", "Office")) } th { (l.t("Адрес", "Address")) } th { (l.t("Телефон", "Telephone")) } } }
+            (columns(l, &[Column::Text("Офис", "Office"), Column::Text("Адрес", "Address"), Column::Text("Телефон", "Telephone")]))
             tbody #offices { @for office in offices.iter() { tr {
                 th scope="row" { a href=(format!("/calls/{}/apply", office.code)) { (office.name) } }
                 td { (office.address) } td { @if let Some(details) = &office.details { (details.phone) } }
@@ -102,7 +82,10 @@ fn statuses(l: Language, found: &v1::FindCaseStatusResponse) -> Markup {
         @else {
             p { (l.t("Прежде чем ответить, попросите звонящего назвать фамилию заявителя.", "Before you answer, ask the caller for the applicant's name.")) }
             table {
-                thead { tr { th { (l.t("Дело", "Case")) } th { (l.t("Услуга", "Service")) } th { (l.t("Состояние", "State")) } th { (l.t("Офис", "Office")) } } }
+                (columns(l, &[
+                    Column::Text("Дело", "Case"), Column::Text("Услуга", "Service"), Column::Text("Состояние", "State"),
+                    Column::Text("Офис", "Office"),
+                ]))
                 tbody { @for case in &found.cases { @if let Some(status) = &case.status { tr {
                     th scope="row" { (labels::number(&status.number)) br; (case.applicant) }
                     td { (names::clipped(&status.service_name, names::TITLE_MAX)) }
@@ -130,7 +113,6 @@ fn outlook(l: Language, status: &v1::TelephoneCase) -> Markup {
 }
 
 async fn office(signed: &SignedIn, code: String) -> PageResult<v1::Office> {
-    signed.require_role(ROLES)?;
     Ok(signed.call(v1::GetOfficeRequest { read: None, code }).await?.office.unwrap_or_default())
 }
 

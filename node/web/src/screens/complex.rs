@@ -1,34 +1,19 @@
 //! Complex requests: the choice at a reception, the common receipt, and the panel on a case's page.
 
 use super::{
-    cases::{self, CASE_ROLES},
+    cases,
     names::{self, Names},
-    reception::draft::Fields,
-    registers::{FormPairs, attach_to_field},
+    registers::attach_to_field,
 };
-use crate::{
-    error::{PageError, PageResult, optional},
-    forms,
-    routing::post,
-    server::App,
-    ui::{
-        Language, labels,
-        parts::{Field, action_form, field, note, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{Form, Router, extract::Path, response::Redirect};
-use maud::{Markup, html};
+use crate::prelude::*;
 use okno_application::limits::COMPLEX_MAX;
-use okno_client::v1::{self, CaseState, PredecessorStatus};
-use std::sync::Arc;
+use okno_client::v1::{CaseState, PredecessorStatus};
 
 /// The number from which [`forms::meta`] derives the request id for joining, among the calls of an acceptance.
 const JOIN_CALL: u32 = 970;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/stop-waiting", post(stop_waiting))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}/stop-waiting", CLERKS, post(stop_waiting))
 }
 
 fn is_available(signed: &SignedIn) -> bool {
@@ -41,7 +26,7 @@ pub async fn of(signed: &SignedIn, case: &str) -> PageResult<Option<v1::ComplexR
         return Ok(None);
     }
     match signed.call(v1::GetComplexRequestRequest { read: None, case_id: case.to_owned() }).await {
-        Err(error) if error.is("LINE_NEEDED") => Ok(None),
+        Err(error) if error.is(reason::LINE_NEEDED) => Ok(None),
         found => Ok(found?.request),
     }
 }
@@ -156,10 +141,10 @@ fn order(l: Language, case: &v1::ComplexRequestCase) -> Markup {
                 (l.t("после дела ", "after case "))
                 span.date { @if one.number.is_empty() { (l.t("(уничтожено)", "(erased)")) } @else { (labels::number(&one.number)) } } " "
                 @match one.status() {
-                    PredecessorStatus::Result => span.tag { (l.t("результат получен", "result received")) },
-                    PredecessorStatus::Refused => span.tag.late { (l.t("отказано", "refused")) },
-                    PredecessorStatus::Withdrawn => span.tag.late { (l.t("отозвано", "withdrawn")) },
-                    PredecessorStatus::Pending | PredecessorStatus::Unspecified => span.tag { (l.t("результата пока нет", "no result yet")) },
+                    PredecessorStatus::Result => (Tag::Plain.of(l.t("результат получен", "result received"))),
+                    PredecessorStatus::Refused => (Tag::Late.of(l.t("отказано", "refused"))),
+                    PredecessorStatus::Withdrawn => (Tag::Late.of(l.t("отозвано", "withdrawn"))),
+                    PredecessorStatus::Pending | PredecessorStatus::Unspecified => (Tag::Plain.of(l.t("результата пока нет", "no result yet"))),
                 }
             }
         }
@@ -189,10 +174,10 @@ fn advice(l: Language, case: &v1::ComplexRequestCase) -> Option<&'static str> {
 fn table(l: Language, own: &str, cases: &[v1::ComplexRequestCase], services: &Names) -> Markup {
     html! {
         table {
-            thead { tr {
-                th { (l.t("Дело", "Case")) } th { (l.t("Услуга", "Service")) } th { (l.t("Очерёдность", "Order")) }
-                th { (l.t("Состояние", "State")) } th { (l.t("Срок", "Due")) }
-            } }
+            (columns(l, &[
+                Column::Text("Дело", "Case"), Column::Text("Услуга", "Service"), Column::Text("Очерёдность", "Order"),
+                Column::Text("Состояние", "State"), Column::Text("Срок", "Due"),
+            ]))
             tbody { @for one in cases { tr {
                 th.date scope="row" {
                     @if one.case_id == own { (labels::number(&one.number)) }
@@ -228,7 +213,7 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> (Markup, Markup) {
     let Some(found) = found else { return (html! {}, unloaded) };
     let (l, id) = (signed.l, &case.case_id);
     let services = names::service_titles(&signed.visit).await.unwrap_or_default();
-    let acts = signed.require_role(CASE_ROLES).is_ok() && !case.blocked;
+    let acts = signed.is_among(CLERKS) && !case.blocked;
     let own = found.cases.iter().find(|one| one.case_id == *id);
     let section = html! {
         section #complex.panel {
@@ -261,14 +246,9 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> (Markup, Markup) {
     (section, html! { @if let Some(own) = own { (reminder(l, own)) } })
 }
 
-async fn stop_waiting(
-    signed: SignedIn,
-    Path(id): Path<uuid::Uuid>,
-    Form(form): Form<FormPairs>,
-) -> PageResult<Redirect> {
-    signed.require_role(CASE_ROLES)?;
-    let meta = forms::meta(&form.get("request"), 0);
-    let stop = v1::StopWaitingRequest { meta, case_id: id.to_string(), reason: form.get("reason") };
+async fn stop_waiting(signed: SignedIn, Path(id): Path<uuid::Uuid>, form: Posted) -> PageResult<Redirect> {
+    let meta = form.meta();
+    let stop = v1::StopWaitingRequest { meta, case_id: id.to_string(), reason: form.text("reason") };
     signed.call(stop).await.map_err(attach_to_field)?;
     Ok(Redirect::to(&format!("/cases/{id}")))
 }

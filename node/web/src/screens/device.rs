@@ -1,30 +1,11 @@
 //! Enrols a browser as a kiosk, board or workstation, using the name and one-time code issued by an
 //! administrator.
 
-use crate::{
-    error::PageResult,
-    forms,
-    routing::get_post,
-    screens::sign_in::explain_refusal,
-    server::App,
-    ui::{
-        page,
-        parts::{Field, choice, field, request, seed},
-    },
-    visit::Visit,
-};
-use axum::{
-    Form, Router,
-    extract::Query,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, AccountKind};
-use serde::Deserialize;
-use std::sync::Arc;
+use crate::{prelude::*, screens::sign_in::explain_refusal, ui::parts::seed};
+use okno_client::v1::AccountKind;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/device", get_post(show, enrol))
+pub fn routes() -> Pages {
+    Pages::new().route("/device", ANYONE, get_post(show, enrol))
 }
 
 /// Query parameters that prefill the enrolment form, so that a device can be enrolled from a link.

@@ -1,12 +1,7 @@
 //! Caches the lists of all offices and all people. Every use asks the cluster for the directory's version, and so checks the session.
 
-use super::{lists::every, names::Names};
-use crate::{
-    error::PageResult,
-    ui::{Language, labels},
-    visit::SignedIn,
-};
-use okno_client::v1;
+use super::names::Names;
+use crate::prelude::*;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// A value with the version of the directory at which its reading began.

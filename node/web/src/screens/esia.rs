@@ -7,38 +7,20 @@ use super::{
     account::wrong_password,
     sign_in::{explain_refusal, local_path, start_session},
 };
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, get_post, post},
-    server::App,
-    ui::{
-        Language, page,
-        parts::{Field, field, note, request},
-    },
-    visit::{SignedIn, Visit},
-};
-use axum::{
-    Form, Router,
-    extract::Query,
-    response::{IntoResponse, Redirect, Response},
-};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::{Deserialize, Serialize};
+use crate::prelude::*;
+use serde::Serialize;
 use sha2::{Digest, Sha256};
-use std::sync::Arc;
 
 /// The maximum length of the URL to continue to after signing in. A longer one is dropped, because browsers
 /// limit a cookie to 4 KB.
 const TO_BYTES_MAX: usize = 1_000;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/esia/go", get(start))
-        .route("/esia/back", get(on_callback))
-        .route("/esia/link", get_post(confirm, link))
-        .route("/esia/unlink", post(unlink))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/esia/go", ANYONE, get(start))
+        .route("/esia/back", ANYONE, get(on_callback))
+        .route("/esia/link", STAFF, get_post(confirm, link))
+        .route("/esia/unlink", STAFF, post(unlink))
 }
 
 /// The state of an ESIA authorisation flow, stored in a cookie.

@@ -45,21 +45,11 @@ mod sign_in;
 mod signing;
 mod work;
 
-use crate::{
-    error::PageError,
-    routing::{get, post},
-    server::App,
-    visit::{SignedIn, Visit},
-};
-use axum::{
-    Router,
-    response::{IntoResponse, Redirect, Response},
-};
-use std::sync::Arc;
+use crate::prelude::*;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/", get(home))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/", STAFF, get(home))
         .merge(sign_in::routes())
         .merge(account::routes())
         .merge(esia::routes())
@@ -102,9 +92,9 @@ pub fn routes() -> Router<Arc<App>> {
 }
 
 /// Returns the routes of the public listener: the pages that need no sign-in.
-pub fn public_routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/language", post(sign_in::language))
+pub fn public_routes() -> Pages {
+    Pages::new()
+        .route("/language", ANYONE, post(sign_in::language))
         .merge(applicant::routes())
         .merge(booking::routes())
         .merge(ratings::routes())
@@ -115,22 +105,22 @@ pub fn public_routes() -> Router<Arc<App>> {
 
 /// Redirects to the start page of the person's role.
 async fn home(signed: SignedIn) -> Redirect {
-    Redirect::to(match signed.me.role.as_str() {
-        "administrator" => "/admin/people",
-        "editor" => "/services",
-        "security" => "/audit",
-        "director" => "/director",
-        "courier" => "/courier",
-        "call-operator" => "/calls",
-        "authority" => "/authority",
-        "auditor" => "/account",
-        "officer" | "head" if signed.window().is_empty() => "/today",
-        _ => "/desk",
+    Redirect::to(match signed.role() {
+        Some(Role::Administrator) => "/admin/people",
+        Some(Role::Editor) => "/services",
+        Some(Role::Security) => "/audit",
+        Some(Role::Director) => "/director",
+        Some(Role::Courier) => "/courier",
+        Some(Role::CallOperator) => "/calls",
+        Some(Role::Authority) => "/authority",
+        Some(Role::Auditor) => "/account",
+        Some(Role::Officer | Role::Head) if signed.window().is_empty() => "/today",
+        Some(Role::Officer | Role::Head) | None => "/desk",
     })
 }
 
 /// Builds a URL from a path and query parameters, omitting parameters with empty values.
-fn url_with(path: &str, params: &[(&str, &str)]) -> String {
+pub fn url_with(path: &str, params: &[(&str, &str)]) -> String {
     let params: Vec<_> = params.iter().filter(|(_, value)| !value.is_empty()).collect();
     // Encoding string pairs cannot fail.
     format!("{path}?{}", serde_urlencoded::to_string(params).unwrap_or_default())

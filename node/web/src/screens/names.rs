@@ -1,13 +1,11 @@
 //! Looks up the display names of people and services, and caches the list of services for all pages.
 
 use crate::{
-    error::PageResult,
-    screens::lists::every,
+    prelude::*,
     service_search::{Hit, ServiceIndex},
-    ui::Language,
-    visit::{Device, Visit},
+    visit::Device,
 };
-use okno_client::v1::{self, ServiceSummary};
+use okno_client::v1::ServiceSummary;
 use std::{
     borrow::Cow,
     collections::{BTreeMap, BTreeSet},

@@ -1,27 +1,17 @@
 //! An applicant signs a document of their case with a qualified certificate (R-C20).
 
 use super::{
-    cases::CASE_ROLES,
     files::{self, UploadForm},
     signing,
 };
-use crate::{
-    error::{PageError, PageResult, optional},
-    forms,
-    routing::get,
-    server::App,
-    ui::page,
-    visit::SignedIn,
-};
-use axum::{Router, extract::Path, response::Redirect};
-use maud::{Markup, html};
-use okno_client::v1;
-use std::sync::Arc;
+use crate::prelude::*;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/cases/{id}/party-signature/{document}", get(show))
-        .route("/files/party-signature/{id}/{document}", files::upload_route(sign))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}/party-signature/{document}", CLERKS, get(show)).route(
+        "/files/party-signature/{id}/{document}",
+        CLERKS,
+        files::upload_route(sign),
+    )
 }
 
 /// Returns each document that is a single file, by its number.
@@ -36,14 +26,13 @@ pub async fn links(signed: &SignedIn, case: &str) -> Markup {
     let l = signed.l;
     let (all, unloaded) =
         optional(signable(signed, case).await, l.t("документы для подписи", "the documents to sign"));
-    html! { (unloaded) @if !all.is_empty() && signed.require_role(CASE_ROLES).is_ok() { section #by-party.panel {
+    html! { (unloaded) @if !all.is_empty() && signed.is_among(CLERKS) { section #by-party.panel {
         h2 { (l.t("Дать подписать заявителю", "Have the applicant sign")) }
         ul { @for (document, file) in &all { li { a href=(format!("/cases/{case}/party-signature/{document}")) { (document) ". " (file.name) } } } }
     } } }
 }
 
 async fn show(signed: SignedIn, Path((id, document)): Path<(String, u32)>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let (l, found) = (signed.l, signable(&signed, &id).await?.into_iter().find(|(own, _)| *own == document));
     let ((_, file), title) = (
         found.ok_or_else(|| PageError::not_found(l))?,

@@ -5,22 +5,7 @@
 //! browser history.
 
 use super::applicant::{ReceiptPage, frame};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get_post, post},
-    server::App,
-    ui::{
-        Language, labels,
-        parts::{Field, field, request},
-    },
-    visit::Visit,
-};
-use axum::{Form, Router, extract::Query};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
-use std::sync::Arc;
+use crate::prelude::*;
 
 /// The rating criteria: the field name in forms and in the API, and the question in Russian and English.
 pub const CRITERIA: [(&str, &str, &str); 5] = [
@@ -31,8 +16,12 @@ pub const CRITERIA: [(&str, &str, &str); 5] = [
     ("information", "Доступность сведений об услуге", "How easy it was to learn about the service"),
 ];
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/mark", get_post(begin, show_questions)).route("/mark/give", post(give))
+pub fn routes() -> Pages {
+    Pages::new().route("/mark", ANYONE, get_post(begin, show_questions)).route(
+        "/mark/give",
+        ANYONE,
+        post(give),
+    )
 }
 
 /// The fields of all rating forms. A rating that was not chosen is 0.

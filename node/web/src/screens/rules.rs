@@ -1,10 +1,9 @@
 //! Applies a service's rules for the pages that have no case yet: the reception, the public site and the editor's trial.
 
-use crate::ui::Language;
+use crate::prelude::*;
 use jiff::civil::Date;
-use maud::{Markup, html};
 use okno_application::rules::{Party, Question, Requirements, Rule};
-use okno_client::v1::{self, DocumentNeed};
+use okno_client::v1::DocumentNeed;
 
 /// The name of the inputs that [`inputs`] renders. Each value is a fact.
 pub const FACT: &str = "w";

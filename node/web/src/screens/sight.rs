@@ -2,21 +2,8 @@
 //! schemes, and hiding images. The choice is kept in a cookie, which only the style sheet of [`crate::look`] reads.
 
 use super::sign_in::local_path;
-use crate::{
-    routing::get_post,
-    server::App,
-    ui::{Language, site},
-    visit::{self, Visit},
-};
-use axum::{
-    Form, Router,
-    extract::Query,
-    response::{IntoResponse, Redirect, Response},
-};
+use crate::{prelude::*, ui::site, visit};
 use http::HeaderMap;
-use maud::{Markup, html};
-use serde::Deserialize;
-use std::sync::Arc;
 
 pub const PATH: &str = "/public/sight";
 
@@ -113,8 +100,8 @@ impl Sight {
     }
 }
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route(PATH, get_post(show, choose))
+pub fn routes() -> Pages {
+    Pages::new().route(PATH, ANYONE, get_post(show, choose))
 }
 
 #[derive(Deserialize, Default)]

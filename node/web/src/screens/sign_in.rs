@@ -1,32 +1,15 @@
 //! Signing in, signing out and switching the language.
 
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get_post, post},
-    server::App,
-    ui::{
-        page,
-        parts::{Field, field, request, seed},
-        site,
-    },
-    visit::{SignedIn, Visit},
+    prelude::*,
+    ui::{parts::seed, site},
 };
-use axum::{
-    Form, Router,
-    extract::Query,
-    response::{IntoResponse, Redirect, Response},
-};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
-use std::sync::Arc;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/sign-in", get_post(show, sign_in))
-        .route("/sign-out", post(sign_out))
-        .route("/language", post(language))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/sign-in", ANYONE, get_post(show, sign_in))
+        .route("/sign-out", STAFF, post(sign_out))
+        .route("/language", ANYONE, post(language))
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -126,7 +109,7 @@ pub fn start_session(visit: &Visit, session: &str, to: &str) -> Response {
 /// Adds advice on what to do next to a refused sign-in.
 pub fn explain_refusal(visit: &Visit, mut error: PageError) -> PageError {
     let l = visit.l;
-    if error.is("SIGN_IN_LOCKED") {
+    if error.is(reason::SIGN_IN_LOCKED) {
         let seconds: u64 = error.details.get("seconds").and_then(|text| text.parse().ok()).unwrap_or(60);
         error.text = match l.tag() {
             "en" => {
@@ -137,7 +120,7 @@ pub fn explain_refusal(visit: &Visit, mut error: PageError) -> PageError {
                 format_wait(seconds, ["с", "мин"])
             ),
         };
-    } else if error.is("SECOND_FACTOR_NEEDED") {
+    } else if error.is(reason::SECOND_FACTOR_NEEDED) {
         error = error.with_field(
             "code",
             l.t(
@@ -145,7 +128,7 @@ pub fn explain_refusal(visit: &Visit, mut error: PageError) -> PageError {
                 "Type the code from the authenticator or the text message",
             ),
         );
-    } else if error.is("REQUEST_ID_REUSED") {
+    } else if error.is(reason::REQUEST_ID_REUSED) {
         // The same form was resubmitted with another password, after a refusal that the cluster remembers.
         error.text = l.t("Обновите страницу и войдите снова", "Reload the page and sign in again").to_owned();
     }

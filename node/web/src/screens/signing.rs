@@ -5,34 +5,15 @@
 //! signature takes the same path.
 
 use super::{
-    cases::CASE_ROLES,
     files::{self, UploadForm},
     scans::view::download,
 };
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, post},
-    server::App,
-    ui::{
-        Language, page,
-        parts::{action_form, empty_message, note, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Form, Router,
-    extract::{Path, Query},
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
+use crate::prelude::*;
 use okno_client::{
     CallOptions,
-    v1::{self, SignatureCheck, SignatureFinding},
+    v1::{SignatureCheck, SignatureFinding},
 };
-use serde::Deserialize;
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 /// The deadline for re-checking a signature. It is long because a large scan must be read in full.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(120);
@@ -40,13 +21,13 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(120);
 /// The URL path parameters: the case id, and the kind and number of the signed item.
 type SubjectPath = Path<(String, String, u32)>;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
+pub fn routes() -> Pages {
+    Pages::new()
         .merge(super::party_signing::routes())
-        .route("/cases/{id}/signatures", get(list))
-        .route("/cases/{id}/signatures/{kind}/{number}", get(statement))
-        .route("/files/signatures/{id}/{kind}/{number}", files::upload_route(sign))
-        .route("/files/signatures/{id}/{kind}/{number}/check", post(check))
+        .route("/cases/{id}/signatures", VERIFIERS, get(list))
+        .route("/cases/{id}/signatures/{kind}/{number}", CLERKS, get(statement))
+        .route("/files/signatures/{id}/{kind}/{number}", CLERKS, files::upload_route(sign))
+        .route("/files/signatures/{id}/{kind}/{number}/check", VERIFIERS, post(check))
 }
 
 pub fn path(case: &str) -> String {
@@ -132,13 +113,12 @@ async fn list(
     Path(id): Path<String>,
     Query(query): Query<ListQuery>,
 ) -> PageResult<Markup> {
-    signed.require_role(&["officer", "head", "auditor"])?;
     let l = signed.l;
     let all = signed.call(v1::ListSignaturesRequest { read: None, case_id: id.clone() }).await?;
     let (title, offset) = (l.t("Подписи", "Signatures"), all.utc_offset_minutes);
     let by_party = super::party_signing::links(&signed, &id).await;
     let content = html! {
-        @if signed.me.role != "auditor" { p { a href=(format!("/cases/{id}")) { "← " (l.t("К делу", "To the case")) } } }
+        @if !signed.is(Role::Auditor) { p { a href=(format!("/cases/{id}")) { "← " (l.t("К делу", "To the case")) } } }
         h1 { (title) }
         @match query.done.as_str() {
             "signed" => (note(l, true, l.t("Подпись проверена и сохранена в деле", "The signature is checked and kept in the case"))),
@@ -151,7 +131,10 @@ async fn list(
             h2 { (l.t("Решения и запросы", "Decisions and requests")) }
             @if all.signable.is_empty() { (empty_message(l.t("Решений пока нет", "Nothing is decided yet"))) } @else {
                 table {
-                    thead { tr { th { (l.t("Что", "What")) } th { (l.t("Кто решил", "Decided by")) } th { (l.t("Когда", "When")) } th { (l.t("Подпись", "Signature")) } } }
+                    (columns(l, &[
+                        Column::Text("Что", "What"), Column::Text("Кто решил", "Decided by"), Column::Text("Когда", "When"),
+                        Column::Text("Подпись", "Signature"),
+                    ]))
                     tbody { @for one in &all.signable {
                         @let subject = one.subject.clone().unwrap_or_default();
                         @let own: Vec<_> = all.signatures.iter().filter(|signature| signature.subject == one.subject).collect();
@@ -221,7 +204,6 @@ async fn stated(
 }
 
 async fn statement(signed: SignedIn, Path(subject): SubjectPath) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let (l, stated) = (signed.l, stated(&signed, subject.clone()).await?);
     let (id, kind, number) = subject;
     let action = format!("/files/signatures/{id}/{kind}/{number}");

@@ -5,19 +5,7 @@ use maud::{Markup, html};
 use okno_client::v1::{CaseState, Notice, Route, Text, TicketState, VisitPurpose};
 
 pub fn role(l: Language, role: &str) -> &str {
-    match role {
-        "officer" => l.t("Специалист", "Officer"),
-        "head" => l.t("Руководитель", "Head"),
-        "administrator" => l.t("Администратор", "Administrator"),
-        "auditor" => l.t("Аудитор", "Auditor"),
-        "security" => l.t("Специалист по безопасности", "Security officer"),
-        "editor" => l.t("Методолог", "Service editor"),
-        "director" => l.t("Директор сети", "Director of the network"),
-        "courier" => l.t("Курьер", "Courier"),
-        "call-operator" => l.t("Оператор колл-центра", "Call-centre operator"),
-        "authority" => l.t("Сотрудник ведомства", "Authority employee"),
-        other => other,
-    }
+    okno_text::Role::parse(role).map_or(role, |role| role.title(l))
 }
 
 /// Returns a catalogue text in the page's language, or in Russian if it has no English version.

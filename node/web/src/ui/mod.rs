@@ -8,7 +8,9 @@ mod menu;
 pub mod page;
 pub mod parts;
 pub mod site;
+pub mod table;
 pub mod tabs;
+pub mod tag;
 pub mod time;
 
 pub use okno_text::{Language, counted};

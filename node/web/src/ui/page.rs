@@ -10,8 +10,6 @@ use crate::{
 };
 use maud::{DOCTYPE, Markup, html};
 
-const OFFICERS: &[&str] = &["officer", "head"];
-
 /// The styles and scripts that a page loads.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
@@ -101,7 +99,7 @@ fn staff_body(signed: &SignedIn, content: Markup) -> Markup {
     let path = signed.visit.path.split('?').next().unwrap_or_default();
     // Hide the menu until the password and second factor have been set up.
     let working = !signed.me.password_due && !signed.me.second_factor_due;
-    let officer = working && OFFICERS.contains(&signed.me.role.as_str());
+    let officer = working && signed.is_among(crate::roles::CLERKS);
     let (line, look) = (LinkBanner::of(signed), Look::current());
     let (tasks, at_tasks) = (line.count(), path == "/tasks");
     html! {

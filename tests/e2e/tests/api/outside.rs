@@ -244,3 +244,57 @@ async fn the_examples_of_an_authority_and_a_queue_system_finish_their_jobs() {
     let entry = board.next().await.unwrap().entries.remove(0);
     assert_eq!((&*entry.outside_number, &*entry.spoken), ("B-12", "талон B двенадцать, окно два"));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_booking_system_keeps_to_its_services_and_hears_that_a_conflict_cleared_in_its_absence() {
+    let cluster = Cluster::start(1).await;
+    queue::configure(&cluster, |_| {}).await;
+    let (officer, system) = (cluster.officer(), cluster.desk(SYSTEM.0, SYSTEM.1));
+    grant(&cluster, SYSTEM, Some(SERVICE), "book").await;
+    let mut slots = Vec::new();
+    for days in 1..14 {
+        let day = okno_domain::time::plus_days(people::today(), days).to_string();
+        let request =
+            v1::ListSlotsRequest { office: OFFICE.into(), service: SERVICE.into(), day, read: None };
+        slots.extend(system.call(request).await.unwrap().slots);
+    }
+    let purpose = v1::VisitPurpose::Apply.into();
+    let mut book = |service: &str| v1::BookSlotRequest {
+        office: OFFICE.into(),
+        service: service.into(),
+        purpose,
+        slot: slots.pop(),
+        ..Default::default()
+    };
+    officer.call(book("rosreestr.extract")).await.unwrap();
+    let own = system.call(book(SERVICE)).await.unwrap().booking.unwrap();
+    let listed =
+        system.call(v1::ListBookingsRequest { office: OFFICE.into(), ..Default::default() }).await.unwrap();
+    assert_eq!(listed.bookings, std::slice::from_ref(&own));
+
+    let mut resume_token = String::new();
+    for closed_days in [vec![own.booking.clone().unwrap().day], vec![]] {
+        queue::configure(&cluster, |settings| settings.closed_days.clone_from(&closed_days)).await;
+        let request = v1::WatchQueueRequest { office: OFFICE.into(), follow: true, resume_token };
+        let mut watch = okno_client::QueueWatch::new(system.client.clone(), request);
+        let next = async {
+            loop {
+                let next = watch.next().await.unwrap();
+                assert_eq!(next.ticket, None);
+                if let Some(booking) = next.booking {
+                    break (booking, next.resume_token);
+                }
+            }
+        };
+        let (told, token) = tokio::time::timeout(PATIENCE, next).await.expect("news of the booking");
+        assert_eq!((&told.booking, told.hindrance == 0), (&own.booking, closed_days.is_empty()));
+        resume_token = token;
+        let ticket = v1::TakeTicketRequest {
+            office: OFFICE.into(),
+            service: "rosreestr.extract".into(),
+            purpose,
+            ..Default::default()
+        };
+        officer.call(ticket).await.unwrap();
+    }
+}

@@ -18,13 +18,13 @@ fn the_manual_uses_the_labels_of_the_pages() {
     ];
     let manual: String = guides.into_iter().map(part).collect();
     // Pages take the titles of requests from the shipped modules.
-    let sources = [("node", "rs"), ("libs/application", "rs"), ("ops/modules", "toml")].into_iter().flat_map(
-        |(folder, extension)| {
+    let sources = [("node", "rs"), ("libs/application", "rs"), ("libs/text", "rs"), ("ops/modules", "toml")]
+        .into_iter()
+        .flat_map(|(folder, extension)| {
             let entries =
                 walkdir::WalkDir::new(root.join(folder)).into_iter().map(|entry| entry.expect("a source"));
             entries.filter(move |entry| entry.path().extension().is_some_and(|kind| kind == extension))
-        },
-    );
+        });
     let pages: String =
         sources.map(|entry| std::fs::read_to_string(entry.path()).expect("a source")).collect();
     let words = manual.split('«').skip(1).filter_map(|rest| rest.split('»').next());

@@ -229,8 +229,12 @@ async fn cases_are_listed_watched_and_denied_to_strangers() {
         let mut all = Vec::new();
         let mut page_token = String::new();
         loop {
-            let request =
-                proto::ListCasesRequest { read: None, filter: Some(filter.clone()), page_size, page_token };
+            let request = proto::ListCasesRequest {
+                filter: Some(filter.clone()),
+                page_size,
+                page_token,
+                ..Default::default()
+            };
             let page = officer.call(request).await.unwrap();
             assert!(page.cases.len() <= page_size as usize);
             all.extend(page.cases.into_iter().map(|case| case.case_id));

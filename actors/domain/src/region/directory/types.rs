@@ -81,75 +81,7 @@ pub struct SpecialDays {
     pub days: Vec<SpecialDay>,
 }
 
-/// A person's role (R-S1). `crate::access` defines what each role may do.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Role {
-    /// Works on cases and the queue of their offices.
-    Officer,
-    /// An officer who heads an office.
-    Head,
-    /// Manages the directory and catalogue, but not cases.
-    Administrator,
-    /// Has read-only access.
-    Auditor,
-    /// Edits and publishes the catalogue's services, and has no access to cases or queues.
-    Editor,
-    /// Reads the audit trail and the report of rights, and has no access to cases or queues.
-    Security,
-    /// Heads the network: reads the cases and reports of all offices, and handles complaints.
-    Director,
-    /// Carries paper between offices.
-    Courier,
-    /// Tells callers the status of their cases and books visits, in any office.
-    CallOperator,
-    /// Works for an authority, and handles the sets that were sent to it.
-    Authority,
-}
-
-impl Role {
-    pub const ALL: [Self; 10] = [
-        Self::Officer,
-        Self::Head,
-        Self::Administrator,
-        Self::Auditor,
-        Self::Editor,
-        Self::Security,
-        Self::Director,
-        Self::Courier,
-        Self::CallOperator,
-        Self::Authority,
-    ];
-
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Officer => "officer",
-            Self::Head => "head",
-            Self::Administrator => "administrator",
-            Self::Auditor => "auditor",
-            Self::Editor => "editor",
-            Self::Security => "security",
-            Self::Director => "director",
-            Self::Courier => "courier",
-            Self::CallOperator => "call-operator",
-            Self::Authority => "authority",
-        }
-    }
-
-    /// Returns the lowest feature level at which a person may have this role.
-    pub const fn level(self) -> u32 {
-        match self {
-            Self::Editor | Self::Director | Self::Courier | Self::CallOperator | Self::Authority => {
-                level::SERVICES
-            }
-            Self::Security => level::ACCESS,
-            Self::Officer | Self::Head | Self::Administrator | Self::Auditor => level::BASE,
-        }
-    }
-
-    pub fn parse(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|role| role.name() == name)
-    }
-}
+pub use okno_text::Role;
 
 /// A staff member who uses the system.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

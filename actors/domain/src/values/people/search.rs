@@ -106,6 +106,12 @@ impl NameQuery {
         (!words.is_empty()).then_some(Self { words, any_part: false })
     }
 
+    /// Parses a text as it is, and as if it had been typed in the other layout or in Latin letters.
+    pub fn readings(text: &str) -> Vec<Self> {
+        let others = okno_search::readings(&text.to_lowercase());
+        [text].into_iter().chain(others.iter().map(String::as_str)).filter_map(Self::parse).collect()
+    }
+
     /// Widens the query to every part of a name.
     #[must_use]
     pub fn in_any_part(self) -> Self {
@@ -152,13 +158,18 @@ impl NameQuery {
 
     /// Returns true if each word of the query begins, or is inside, another word of one of the applicant's names.
     pub fn finds_in_any_part(&self, applicant: &Applicant) -> bool {
-        applicant.names().into_iter().any(|name| {
+        self.found_name(applicant).is_some()
+    }
+
+    /// Returns the first of the applicant's names that [`Self::finds_in_any_part`] accepts.
+    pub fn found_name<'a>(&self, applicant: &'a Applicant) -> Option<[&'a str; 3]> {
+        applicant.names().into_iter().find(|name| {
             // Each place has the key of its own word, and that of the text from the word on.
             let own = |text: &str| {
                 name_key(text.split(|letter: char| !letter.is_alphanumeric()).next().unwrap_or(text))
             };
             let places: Vec<_> =
-                name.into_iter().flat_map(word_starts).map(|text| (own(text), name_key(text))).collect();
+                name.iter().copied().flat_map(word_starts).map(|text| (own(text), name_key(text))).collect();
             let matches = |word: usize, place: usize| {
                 let (word, (own, onward)) = (self.words[word].as_str(), &places[place]);
                 onward.starts_with(word) || (word.chars().count() >= INSIDE_MIN && own.contains(word))

@@ -132,6 +132,15 @@ impl Builder<'_> {
         ticket
     }
 
+    /// Removes a no-show from the statistics. Returns false if the ticket is none.
+    pub fn take_back_no_show(&mut self, ticket: &Ticket) -> bool {
+        let TicketState::Finished { window, begun_ms: None, .. } = &ticket.state else { return false };
+        let counted = self.counted(ticket, window).filter(|_| !ticket.counted_before).map(Box::new);
+        self.events
+            .extend(counted.map(|counted| Event::Uncounted { ticket: ticket.ticket.clone(), counted }));
+        true
+    }
+
     /// Closes an open ticket because its day has ended.
     pub fn end_day(&mut self, ticket: &Ticket) -> Arc<Ticket> {
         let is_served = matches!(ticket.state, TicketState::InService { .. });

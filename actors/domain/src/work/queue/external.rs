@@ -213,11 +213,12 @@ impl Queue {
             return Err(refuse(FIELD_INVALID).with("event.ticket", "not empty"));
         }
         expect_line("event.ticket", &event.ticket, NAME_MAX)?;
-        // A system's counter may start again, so an id with another ticket or at another hour is another event.
+        // A system's counter may start again, so an id with another ticket, kind or hour is another event.
         let is_other = |seen: &SeenEvent| {
             let ticket = seen.ticket.as_ref().and_then(|name| self.ticket(name));
             let is_other_ticket = ticket.is_some_and(|own| {
                 ![own.outside_number(), &own.ticket.number].contains(&event.ticket.as_str())
+                    || super::Timeline::of(own).steps.iter().all(|step| step.1 != event.happened.as_move())
             });
             level::allows(at.context.level, level::LEDGERS)
                 && (is_other_ticket || seen.happened_ms.abs_diff(event.at_ms) > HOUR_MS.unsigned_abs())

@@ -121,6 +121,8 @@ impl Replayer<'_> {
                 expect(self.is_day(end.day) && is_timestamp(end.closed_ms), "day")?;
                 !queue.ends.contains_key(&end.day)
             }
+            // The move that follows takes back the cluster's own count.
+            Event::Uncounted { .. } => false,
             Event::Swept { .. }
             | Event::Cleared { .. }
             | Event::StatisticsFolded { .. }
@@ -133,7 +135,6 @@ impl Replayer<'_> {
             | Event::CaseLinked(_)
             | Event::OutsideTaken(_)
             | Event::HallLost(_)
-            | Event::Uncounted { .. }
             | Event::NotesErased(_)
             | Event::CodeChanged(_)
             | Event::Texted(_)
@@ -187,6 +188,9 @@ impl Replayer<'_> {
                 {
                     self.uncount(own, moved);
                     ticket.counted_before = false;
+                }
+                if corrects && moved.what == Move::Returned && self.draft.take_back_no_show(own) {
+                    ticket.counted_before = own.counted_before;
                 }
                 // In the cluster, the ticket is at a window that the office's move does not involve. Return
                 // it to the queue first, so that the board stops showing it there.

@@ -308,7 +308,10 @@ impl<'a> Report<'a> {
         };
         ticket.at_head = false;
         if let Some(window) = ticket.state.window() {
-            ticket.officer = self.queue.officer_at(window, self.draft.at);
+            // Somebody else may have worked at the window before its last change.
+            let is_earlier = self.queue.desk(window).is_some_and(|desk| at_ms + SKEW_MS < desk.changed_ms);
+            ticket.officer =
+                if is_earlier { String::new() } else { self.queue.officer_at(window, self.draft.at) };
         }
     }
 

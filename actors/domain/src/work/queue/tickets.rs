@@ -14,8 +14,8 @@ use crate::{
     level,
     mutants::{self, Fault},
     refusal::{
-        CALLS_TOO_FEW, CATEGORY_UNKNOWN, FIELD_INVALID, KIOSK_REPEATS, QUEUE_EMPTY, SERVICE_UNKNOWN,
-        TICKET_BOUND, TICKET_LIMIT, TICKET_STATE, TICKET_UNKNOWN, WINDOW_OTHER, refuse,
+        CALLS_TOO_FEW, CATEGORY_UNKNOWN, FIELD_INVALID, KIOSK_REPEATS, OFFICE_CLOSED, QUEUE_EMPTY,
+        SERVICE_UNKNOWN, TICKET_BOUND, TICKET_LIMIT, TICKET_STATE, TICKET_UNKNOWN, WINDOW_OTHER, refuse,
     },
     time::MINUTE_MS,
     validators::expect_line,
@@ -66,6 +66,7 @@ impl Queue {
             Command::Redirect { ticket, window, to } => self.redirect(ticket, window, to, at),
             Command::Bind { ticket, window } => self.bind(ticket, window, at),
             Command::ReturnToQueue { ticket, window } => self.return_to_queue(ticket, window, at),
+            Command::Reinstate(ticket) => self.reinstate(ticket, at),
             Command::Leave { ticket } => self.leave(ticket, at),
             Command::OpenWindow { window } => self.open_window(window, at),
             Command::CloseWindow { window } => self.close_window(window, at),
@@ -479,6 +480,21 @@ impl Queue {
         ticket.calls = 0;
         let mut draft = self.draft(at);
         let ticket = draft.moved(ticket, Move::Returned, window);
+        Ok(draft.reply_ticket(ticket))
+    }
+
+    fn reinstate(&self, name: &TicketRef, at: &QueueContext<'_>) -> Result<Decision<Self>, Refusal> {
+        let (ticket, mut draft) = (self.ticket_of_today(name, at)?, self.draft(at));
+        // An outside system reports the return of its own visitors.
+        if ticket.outside.is_some() || ticket.timeline.is_some() || !draft.take_back_no_show(ticket) {
+            return Err(wrong_state(&ticket.state, "finished as a no-show by this queue"));
+        }
+        if at.now_ms >= self.over_ms(ticket, at) {
+            return Err(refuse(OFFICE_CLOSED).with("day", at.day.to_string()));
+        }
+        let waiting = Ticket { state: TicketState::Waiting, calls: 0, ..ticket.clone() };
+        let ticket = draft.moved(waiting, Move::Returned, "");
+        self.ensure_timers(&ticket, &mut draft);
         Ok(draft.reply_ticket(ticket))
     }
 

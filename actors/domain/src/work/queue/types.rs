@@ -179,6 +179,8 @@ pub enum Command {
     EraseVisitor(BookingRef),
     /// Removes an imported booking that has not changed since.
     TakeBackBooking(BookingRef),
+    /// Returns a ticket that was closed as a no-show to its place in the queue.
+    Reinstate(TicketRef),
 }
 
 rows! { Command {
@@ -201,6 +203,7 @@ rows! { Command {
     Self::Redirect { .. } => completes(&[Method::RedirectTicket]),
     Self::Bind { .. } => completes(&[Method::BindTicket]),
     Self::ReturnToQueue { .. } => completes(&[Method::ReturnTicket]),
+    Self::Reinstate(_) => completes(&[Method::ReturnTicket]).since(level::LEDGERS),
     Self::Leave { .. } => completes(&[Method::LeaveQueue]),
     Self::OpenWindow { .. } => completes(&[Method::OpenWindow]),
     Self::CloseWindow { .. } => completes(&[Method::CloseWindow]),
@@ -249,6 +252,7 @@ impl Command {
             | Self::ReviewBookings
             | Self::EraseVisitor(_)
             | Self::TakeBackBooking(_)
+            | Self::Reinstate(_)
             | Self::CancelBooking { .. }
             | Self::CheckIn { .. }
             | Self::CloseDay

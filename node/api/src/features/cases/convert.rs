@@ -253,6 +253,7 @@ pub fn summary(case: &Case) -> v1::CaseSummary {
         obligations: None,
         refused: case.complex_status() == okno_domain::case::complex::Status::Refused,
         key: String::new(),
+        matched_party: String::new(),
         set_at_authority: case.set_holder() == Holder::Authority,
         batch: root.details.batch.clone(),
         object: case.object().to_owned(),

@@ -328,13 +328,22 @@ async fn list_cases(call: ReadCall, message: v1::ListCasesRequest) -> Result<v1:
         }
         _ => None,
     };
+    let similar_names = match (&filter, message.filter.and_then(|given| given.by)) {
+        (CaseFilter::Name { office, .. }, Some(v1::case_filter::By::Name(by)))
+            if message.suggest && found.cases.is_empty() =>
+        {
+            call.blocking_read(|| call.query.snapshot()?.similar_names(office, &by.text))?
+        }
+        _ => Vec::new(),
+    };
     Ok(v1::ListCasesResponse {
+        similar_names,
         erased_id: match erased {
             Some(case) if call.erased_case(&case.id)?.is_some() => case.id,
             _ => String::new(),
         },
         meta: call.read_meta_at(found.applied_index),
-        cases: readable.map(|case| convert::summary(&case.value)).collect(),
+        cases: readable.map(|case| found_summary(&case.value, &filter)).collect(),
         next_page_token: found
             .next
             .map(|next| call.next_page(canonical, &cursor_bytes(&next)))
@@ -483,6 +492,15 @@ pub(crate) fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter
             let canonical = format!("phone {} {phone}", by.office);
             Ok((CaseFilter::Phone { office: typed::code(&by.office), phone }, canonical))
         }
+        By::Object(text) => {
+            let number = okno_application::typed::cadastral_number(text).ok_or_else(|| {
+                Failure::field("filter.object", "ожидается кадастровый номер", "expected a cadastral number")
+            })?;
+            Ok((
+                CaseFilter::Applicant(okno_domain::case::ledger::List::Object.key(&number)),
+                format!("object {number}"),
+            ))
+        }
         By::Held(by) => {
             let office = typed::code(required("filter.held.office", &by.office)?);
             let state = wire::state_from("filter.held.state", by.state)?;
@@ -493,6 +511,23 @@ pub(crate) fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter
             Ok((CaseFilter::Officer(typed::code(&by.officer)), format!("officer {}", by.officer)))
         }
     }
+}
+
+/// Returns a case's summary with the party that the filter matched.
+fn found_summary(case: &Case, filter: &CaseFilter) -> v1::CaseSummary {
+    let matched = case.applicants().find_map(|party| match filter {
+        CaseFilter::Name { name, .. } => name.found_name(party).map(|parts| typed::line(&parts.join(" "))),
+        CaseFilter::Phone { phone, .. } => party.phone_keys().contains(phone).then(|| party.display_name()),
+        CaseFilter::Applicant(key) => party
+            .identifiers()
+            .iter()
+            .any(|own| applicant_key(own) == Some(*key))
+            .then(|| party.display_name()),
+        _ => None,
+    });
+    let summary = convert::summary(case);
+    let matched = matched.filter(|name| !summary.applicant.contains(name) && !case.is_blocked());
+    v1::CaseSummary { matched_party: matched.unwrap_or_default(), ..summary }
 }
 
 /// Returns the feature level that introduced this kind of filter.

@@ -36,6 +36,25 @@ fn source(source: &Source) -> Option<v1::Source> {
     })
 }
 
+pub(super) fn agreement(authority: &Authority) -> Option<(String, v1::Agreement)> {
+    let own = authority.agreement.clone()?;
+    let transfer = own.transfer.as_ref().map(crate::wire::term);
+    let agreement = v1::Agreement {
+        number: own.contract.number,
+        first_day: crate::wire::date_text(own.contract.from),
+        last_day: crate::wire::date_text(own.contract.until),
+        services: own.contract.services,
+        kinds: own.kinds,
+        transfer_days: transfer.map(|term| term.days),
+        transfer_kind: transfer.unwrap_or_default().kind,
+        formats: own.formats,
+        file_megabytes: own.file_megabytes.unwrap_or(0),
+        signed_files: own.signed_files,
+        file_names: own.file_names,
+    };
+    Some((authority.code.clone(), agreement))
+}
+
 pub(super) fn authority(authority: &Authority) -> v1::Authority {
     v1::Authority {
         code: authority.code.clone(),

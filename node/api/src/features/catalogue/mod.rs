@@ -168,6 +168,7 @@ async fn list_authorities(
     Ok(v1::ListAuthoritiesResponse {
         meta,
         authorities: catalogue.authorities().map(convert::authority).collect(),
+        agreements: catalogue.authorities().filter_map(convert::agreement).collect(),
     })
 }
 

@@ -17,7 +17,7 @@ use jiff::civil::Date;
 use okno_domain::{
     directory::{Command, Directory},
     entity::{Context, Entity, EntityRef, EventMeta, Fence, Kind, Origin, Principal},
-    grant::Grant,
+    grant::{Action, Grant},
     queue::{self, Booking, Purpose, Queue, Subset},
     registry::AnyCommand,
     time::local_date,
@@ -197,7 +197,7 @@ pub(super) async fn list_bookings(
     let (bookings, next_page_token) = call.with_queue_context(office, &directory, |queue_context| {
         let visible = |booking: &&Booking| {
             day.is_none_or(|day| booking.booking.day == day)
-                && may_see(&call.context, booking)
+                && may_see(&call.context, &directory, booking)
                 && (!message.hindered || queue.hindrance(booking, queue_context).is_some())
         };
         let named = queue.bookings().filter(visible).map(|booking| (booking.booking.part_name(), booking));
@@ -217,9 +217,20 @@ pub(super) async fn list_bookings(
     Ok(v1::ListBookingsResponse { meta, bookings, next_page_token })
 }
 
-/// Returns whether the caller may see a booking. A portal sees only the bookings that it made.
-pub(crate) fn may_see(context: &CallContext, booking: &Booking) -> bool {
-    context.caller().kind != identity::Kind::Portal || is_own(context, booking)
+/// Returns whether the caller may see other people's visits for a service. A portal sees none, and a connector that
+/// only books sees those for the services of its grant.
+pub(crate) fn sees_visits(context: &CallContext, directory: &Directory, service: &str) -> bool {
+    let covers = |grant: &Grant| {
+        [Action::ReadQueues, Action::ReportQueues].into_iter().any(|action| grant.allows(action))
+            || grant.services.is_empty()
+            || grant.services.contains(service)
+    };
+    context.caller().kind != identity::Kind::Portal
+        && outside_rights(context.caller(), directory).is_none_or(covers)
+}
+
+pub(crate) fn may_see(context: &CallContext, directory: &Directory, booking: &Booking) -> bool {
+    is_own(context, booking) || sees_visits(context, directory, &booking.service)
 }
 
 /// Returns whether the caller made the booking. A booking's reference is free text from its maker, and may

@@ -236,7 +236,9 @@ async fn return_ticket(
     message: v1::ReturnTicketRequest,
 ) -> Result<v1::ReturnTicketResponse> {
     let office = call.resolve_office(&message.office);
-    let command = Command::ReturnToQueue { ticket: named(message.ticket)?, window: message.window };
+    let (ticket, window) = (named(message.ticket)?, message.window);
+    let command =
+        if message.no_show { Command::Reinstate(ticket) } else { Command::ReturnToQueue { ticket, window } };
     let (ticket, meta) = call.ticket_command(&office, command).await?;
     Ok(v1::ReturnTicketResponse { meta, ticket })
 }

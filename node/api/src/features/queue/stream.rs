@@ -8,7 +8,7 @@
 //! them at its start, and then the changes.
 
 use super::{
-    bookings::{is_own, may_see},
+    bookings::{is_own, may_see, sees_visits},
     convert, external,
 };
 use crate::{
@@ -24,11 +24,11 @@ use crate::{
 };
 use futures::Stream;
 use okno_domain::{
+    catalogue, directory,
     entity::{EntityRef, Kind},
     queue::{BookingRef, BookingState, Event, ExternalEvent, Hindrance, Subset},
     registry::AnyEvent,
 };
-use okno_infra::identity;
 use okno_proto::v1;
 use okno_runtime::query::HistoryEntry;
 use std::{collections::BTreeMap, pin::Pin, sync::Arc};
@@ -60,6 +60,13 @@ pub fn start(call: &Call, message: &v1::WatchQueueRequest) -> Result<QueueStream
             _ => return Err(Failure::page_token_stale()),
         }
     }
+    let mut missed_settings = false;
+    if !message.resume_token.is_empty() && is_outside(call.context.caller()) {
+        for (kind, id) in [(Kind::Directory, directory::ENTITY_ID), (Kind::Catalogue, catalogue::ENTITY_ID)] {
+            let entity = EntityRef { kind, id: id.to_owned() };
+            missed_settings |= !call.blocking_read(|| call.query.history(&entity, after, 1))?.is_empty();
+        }
+    }
     let streamer = |reader| {
         let streamer = QueueStreamer {
             backend: call.backend.clone(),
@@ -69,6 +76,7 @@ pub fn start(call: &Call, message: &v1::WatchQueueRequest) -> Result<QueueStream
             through: call.query.applied().0,
             hindered: BTreeMap::new(),
             checked_versions: None,
+            missed_settings,
             context: call.context.clone(),
             reader,
         };
@@ -90,6 +98,8 @@ struct QueueStreamer {
     /// The directory and catalogue versions from which `hindered` was computed. It is `None` at the start,
     /// and after the office's day is closed.
     checked_versions: Option<(u64, u64)>,
+    /// True if a conflict may have cleared while the reader was away, so that it must get all its own bookings once.
+    missed_settings: bool,
     context: CallContext,
     reader: Subscriber<v1::WatchQueueResponse>,
 }
@@ -159,10 +169,11 @@ impl QueueStreamer {
         if commit.events.iter().any(|event| matches!(event, AnyEvent::Queue(Event::DayClosed(_)))) {
             self.checked_versions = None;
         }
-        let caller = self.context.caller();
+        let (caller, directory) = (self.context.caller(), self.backend.query.world().directory.clone());
         let follows = |event: &Event| match event {
             Event::BookingChanged(booking) => is_outside(caller) && is_own(&self.context, booking),
-            _ => caller.kind != identity::Kind::Portal,
+            Event::Moved(moved) => sees_visits(&self.context, &directory, &moved.ticket.service),
+            _ => false,
         };
         for (through, response) in responses(&self.queue.id, &commit, follows) {
             self.send(through, response).await?;
@@ -179,16 +190,19 @@ impl QueueStreamer {
         if self.checked_versions.replace(versions) == Some(versions) {
             return Ok(());
         }
+        let sends_all = std::mem::take(&mut self.missed_settings);
         let queue =
             backend.blocking_read(|| backend.query.queue(&office, Subset::Bookings(None))).map_err(Some)?;
         let Some(queue) = queue else { return Ok(()) };
         let expected = queue.value.bookings().filter(|booking| booking.state == BookingState::Booked);
         let mut changed = Vec::new();
         let now: BTreeMap<BookingRef, Hindrance> = backend.with_queue_context(&office, &directory, |seen| {
-            let seen_by_reader = expected.filter(|booking| may_see(&self.context, booking));
+            let seen_by_reader = expected.filter(|booking| may_see(&self.context, &directory, booking));
             let hindrances = seen_by_reader.filter_map(|booking| {
                 let hindrance = queue.value.hindrance(booking, seen);
-                if hindrance != self.hindered.get(&booking.booking).copied() {
+                if hindrance != self.hindered.get(&booking.booking).copied()
+                    || sends_all && is_own(&self.context, booking)
+                {
                     let mut told = convert::booking(&office, booking, hindrance);
                     if !is_own(&self.context, booking) {
                         told.reference.clear();

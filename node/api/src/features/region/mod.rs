@@ -163,7 +163,7 @@ async fn search_region(
         Some(By::Number(text)) => {
             imported = call.blocking_read(|| call.query.snapshot()?.cases_by_old_number(text))?;
         }
-        Some(By::Applicant(_)) => {}
+        Some(By::Applicant(_) | By::Object(_)) => {}
         _ => {
             let russian = "ожидается number, applicant, name или phone";
             return Err(Failure::field("filter", russian, "expected one of number, applicant, name, phone"));

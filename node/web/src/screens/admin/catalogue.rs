@@ -2,31 +2,16 @@
 //! changes.
 
 use super::{
-    Admin, Done,
+    Done,
     difference::{self, Line, Record},
     redirect_done, windows,
 };
-use crate::screens::directory;
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, post},
-    screens::names,
-    server::App,
-    ui::{
-        Language,
-        parts::{note, request},
-        time,
-    },
+    prelude::*,
+    screens::{directory, names},
 };
-use axum::{
-    Router,
-    extract::{DefaultBodyLimit, Multipart, Query},
-};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use axum::extract::{DefaultBodyLimit, Multipart};
+use serde::Serialize;
 use toml::Table;
 
 /// The body size limit for catalogue uploads. The cluster accepts 1 MiB of files, and form encoding adds
@@ -35,25 +20,25 @@ const FILES_BYTES_MAX: usize = 3 << 20;
 /// The number of services outside the files that the preview names. The others are only counted.
 const LEFT_MAX: usize = 30;
 
-pub fn routes() -> Router<Arc<App>> {
+pub fn routes() -> Pages {
     let large = DefaultBodyLimit::max(FILES_BYTES_MAX);
-    Router::new()
-        .route("/admin/catalogue", get(show))
-        .route("/admin/catalogue/check", post(check).layer(large))
-        .route("/admin/catalogue/load", post(load).layer(large))
+    Pages::new()
+        .route("/admin/catalogue", ADMINS, get(show))
+        .route("/admin/catalogue/check", ADMINS, post(check).layer(large))
+        .route("/admin/catalogue/load", ADMINS, post(load).layer(large))
 }
 
 /// Returns the production calendar (working days and holidays) of a year, or `None` if it is not loaded.
-async fn calendar(admin: &Admin, year: i32, region: &str) -> PageResult<Option<v1::Calendar>> {
+async fn calendar(admin: &SignedIn, year: i32, region: &str) -> PageResult<Option<v1::Calendar>> {
     let request = v1::GetCalendarRequest { year, region: region.to_owned(), ..Default::default() };
     match admin.call(request).await {
         Ok(found) => Ok(found.calendar),
-        Err(error) if error.is("CALENDAR_YEAR_MISSING") => Ok(None),
+        Err(error) if error.is(reason::CALENDAR_YEAR_MISSING) => Ok(None),
         Err(error) => Err(error),
     }
 }
 
-async fn show(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn show(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Markup> {
     let l = admin.l;
     let services = names::service_titles(&admin.visit).await?;
     let year = i32::from(time::today(0).year());
@@ -159,7 +144,7 @@ fn records(l: Language, files: &[File]) -> PageResult<Vec<(&'static str, Table)>
 }
 
 async fn compare_records(
-    admin: &Admin,
+    admin: &SignedIn,
     records: &[(&'static str, Table)],
     services: &names::Names,
 ) -> PageResult<Vec<Entry>> {
@@ -203,7 +188,7 @@ async fn compare_records(
     Ok(entries)
 }
 
-async fn check(admin: Admin, form: Multipart) -> PageResult<Markup> {
+async fn check(admin: SignedIn, form: Multipart) -> PageResult<Markup> {
     let l = admin.l;
     let (_, files, _) = read_upload(l, form).await?;
     let services = names::service_titles(&admin.visit).await?;
@@ -269,7 +254,7 @@ impl Entry {
         html! {
             h3 { (self.markup(l)) }
             table {
-                thead { tr { th { (l.t("Что", "What")) } th { (l.t("Сейчас", "Now")) } th { (l.t("Будет", "Then")) } } }
+                (columns(l, &[Column::Text("Что", "What"), Column::Text("Сейчас", "Now"), Column::Text("Будет", "Then")]))
                 tbody { @for (key, now, then) in self.lines.iter().flatten() {
                     tr { th scope="row" { (difference::key_label(l, key)) } td { del { (difference::value(l, now)) } } td { ins { (difference::value(l, then)) } } }
                 } }
@@ -280,7 +265,7 @@ impl Entry {
 
 /// Describes the visitors who are waiting for a service that is about to close: their office, ticket and
 /// service.
-async fn waiting(admin: &Admin, closing: &[&Entry]) -> PageResult<Vec<String>> {
+async fn waiting(admin: &SignedIn, closing: &[&Entry]) -> PageResult<Vec<String>> {
     let mut detail = Vec::new();
     if closing.is_empty() {
         return Ok(detail);
@@ -295,7 +280,7 @@ async fn waiting(admin: &Admin, closing: &[&Entry]) -> PageResult<Vec<String>> {
     Ok(detail)
 }
 
-async fn load(admin: Admin, form: Multipart) -> PageResult {
+async fn load(admin: SignedIn, form: Multipart) -> PageResult {
     let l = admin.l;
     let (request, files, confirm) = read_upload(l, form).await?;
     let files =
@@ -310,7 +295,7 @@ async fn load(admin: Admin, form: Multipart) -> PageResult {
 }
 
 fn with_problems(l: Language, mut error: PageError) -> PageError {
-    if error.is("CATALOGUE_INVALID") {
+    if error.is(reason::CATALOGUE_INVALID) {
         // Each detail maps a file, line and key to what was expected there.
         error.fields =
             error.details.iter().map(|(place, detail)| (place.clone(), problem(l, place, detail))).collect();

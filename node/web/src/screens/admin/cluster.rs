@@ -1,29 +1,19 @@
 //! The system status page, worded for the people who run a centre rather than for server engineers.
 
-use super::Admin;
-use crate::{
-    error::PageResult,
-    routing::get,
-    server::App,
-    ui::{Language, page, parts::note, time},
-    visit::Visit,
-};
-use axum::Router;
-use maud::{Markup, html};
+use crate::prelude::*;
 use okno_client::{
     advice::{self, Area},
-    v1::{self, Severity},
+    v1::Severity,
 };
-use std::sync::Arc;
 
 /// The maximum number of alarms shown in full, which keeps the page small. The table of checks covers all of them.
 const CARDS_MAX: usize = 12;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/admin/cluster", get(show)).route("/admin/cluster/now", get(fragment))
+pub fn routes() -> Pages {
+    Pages::new().route("/admin/cluster", ADMINS, get(show)).route("/admin/cluster/now", ADMINS, get(fragment))
 }
 
-async fn show(admin: Admin) -> PageResult<Markup> {
+async fn show(admin: SignedIn) -> PageResult<Markup> {
     let l = admin.l;
     let now = render(&admin.visit).await?;
     let content = html! {
@@ -61,7 +51,7 @@ async fn render(visit: &Visit) -> PageResult<Markup> {
         (checks(l, &alarms.alarms))
         h2 { (l.t("Серверы", "Servers")) }
         table.states {
-            thead { tr { th { (l.t("Сервер", "Server")) } th { (l.t("Состояние", "State")) } } }
+            (columns(l, &[Column::Text("Сервер", "Server"), Column::Text("Состояние", "State")]))
             tbody { @for member in members {
                 tr {
                     th scope="row" { (member.node_id) }
@@ -88,13 +78,13 @@ fn checks(l: Language, alarms: &[v1::Alarm]) -> Markup {
     html! {
         h2 { (l.t("Проверки", "Checks")) }
         table #checks .states {
-            thead { tr { th { (l.t("Что проверяется", "What is checked")) } th { (l.t("Состояние", "State")) } } }
+            (columns(l, &[Column::Text("Что проверяется", "What is checked"), Column::Text("Состояние", "State")]))
             tbody { @for (area, name, russian, english) in Area::ALL {
                 tr data-check=(name) {
                     th scope="row" { (l.t(russian, english)) }
                     td { @match worst(area) {
                         Some(true) => { span.tag.bad { (l.t("срочно", "urgent")) } }
-                        Some(false) => { span.tag.soon { (l.t("требует внимания", "needs attention")) } }
+                        Some(false) => { (Tag::Soon.of(l.t("требует внимания", "needs attention"))) }
                         None => { (l.t("тревог нет", "no alarms")) }
                     } }
                 }

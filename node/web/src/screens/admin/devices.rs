@@ -1,39 +1,19 @@
 //! Device management: issues the one-time codes that enrol a browser as a kiosk, a hall board or a
 //! workstation.
 
-use super::{
-    Admin, Done,
-    fields::{Fields, latin},
-    filter_box, offices, redirect_done,
-    secret::Secret,
-};
-use crate::screens::directory;
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, post},
-    screens::lists::every,
-    server::App,
-    ui::{
-        Language,
-        parts::{action_form, empty_message},
-        time,
-    },
-};
-use axum::{Form, Router, extract::Query};
-
-use maud::{Markup, html};
-use okno_client::v1::{self, AccountKind};
-use std::{collections::BTreeMap, sync::Arc};
+use super::{Done, fields::latin, filter_box, offices, redirect_done, secret::Secret};
+use crate::{prelude::*, screens::directory};
+use okno_client::v1::AccountKind;
+use std::collections::BTreeMap;
 
 /// The length of a one-time code, in characters.
 const CODE_LEN: usize = 8;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/admin/devices", get(list))
-        .route("/admin/devices/code", post(code))
-        .route("/admin/devices/remove", post(remove))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/admin/devices", ADMINS, get(list))
+        .route("/admin/devices/code", ADMINS, post(code))
+        .route("/admin/devices/remove", ADMINS, post(remove))
 }
 
 fn kind_label(l: Language, kind: AccountKind) -> &'static str {
@@ -124,7 +104,7 @@ pub fn of_office(l: Language, office: &v1::Office, accounts: &[v1::Account]) -> 
         @if all.is_empty() { (empty_message(l.t("Пока ничего нет", "There is nothing yet"))) }
         @else {
             table {
-                thead { tr { th { (l.t("Что это", "What it is")) } th { (l.t("Имя", "Name")) } th { span.unseen { (l.t("Действия", "Actions")) } } } }
+                (columns(l, &[Column::Text("Что это", "What it is"), Column::Text("Имя", "Name"), Column::Actions]))
                 tbody { @for (kind, id) in all {
                     tr { td { (kind_label(l, kind)) } th scope="row" { (state(l, kind, id, accounts, office.utc_offset_minutes)) }
                         td.actions { (code_button(l, kind, id, [&office.code, ""], "")) } }
@@ -138,7 +118,7 @@ pub fn of_office(l: Language, office: &v1::Office, accounts: &[v1::Account]) -> 
     }
 }
 
-async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Markup> {
     let l = admin.l;
     let accounts = every!(admin.call, ListAccountsRequest {}, accounts);
     let offices = directory::all_offices(&admin).await?;
@@ -162,7 +142,10 @@ async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
         @else {
             (filter_box(l, "#devices"))
             table {
-                thead { tr { th { (l.t("Имя", "Name")) } th { (l.t("Что это", "What it is")) } th { (l.t("Где стоит", "Where it stands")) } th { (l.t("Состояние", "State")) } th { span.unseen { (l.t("Действия", "Actions")) } } } }
+                (columns(l, &[
+                    Column::Text("Имя", "Name"), Column::Text("Что это", "What it is"), Column::Text("Где стоит", "Where it stands"),
+                    Column::Text("Состояние", "State"), Column::Actions,
+                ]))
                 tbody #devices { @for device in devices {
                     tr {
                         th scope="row" { (device.id) } td { (kind_label(l, device.kind())) }
@@ -185,7 +168,7 @@ async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
 }
 
 /// Fetches the windows of these workstations.
-async fn windows(admin: &Admin, workstations: Vec<String>) -> PageResult<Vec<v1::Window>> {
+async fn windows(admin: &SignedIn, workstations: Vec<String>) -> PageResult<Vec<v1::Window>> {
     if workstations.is_empty() {
         return Ok(Vec::new());
     }
@@ -214,12 +197,12 @@ fn locations(
     kiosks.chain(boards).chain(stations).collect()
 }
 
-fn kind_of(l: Language, fields: &Fields) -> PageResult<AccountKind> {
+fn kind_of(l: Language, fields: &Posted) -> PageResult<AccountKind> {
     let kind = AccountKind::from_str_name(fields.get("kind"));
     kind.filter(|kind| !kind_label(l, *kind).is_empty()).ok_or_else(|| PageError::not_found(l))
 }
 
-async fn code(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Markup> {
+async fn code(admin: SignedIn, fields: Posted) -> PageResult<Markup> {
     let (l, id, code) = (admin.l, fields.get("id"), fields.get("code"));
     let kind = kind_of(l, &fields)?;
     // Assign the device first, so that a workstation already in use elsewhere is refused before anything
@@ -254,7 +237,7 @@ async fn code(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Markup> {
 }
 
 /// Records a kiosk's office or a workstation's window in the directory.
-async fn assign_location(admin: &Admin, fields: &Fields, kind: AccountKind) -> PageResult<()> {
+async fn assign_location(admin: &SignedIn, fields: &Posted, kind: AccountKind) -> PageResult<()> {
     let (id, at) = (fields.get("id"), fields.get("office"));
     if at.is_empty() || kind == AccountKind::Board {
         return Ok(());
@@ -275,13 +258,13 @@ async fn assign_location(admin: &Admin, fields: &Fields, kind: AccountKind) -> P
     Ok(())
 }
 
-async fn remove(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+async fn remove(admin: SignedIn, fields: Posted) -> PageResult {
     let (l, id) = (admin.l, fields.get("id"));
     let kind = kind_of(l, &fields)?;
-    let meta = forms::meta(fields.get("request"), 0);
+    let meta = fields.meta();
     let close = v1::CloseAccountRequest { meta, kind: kind.into(), id: id.to_owned() };
     match admin.put(close).await {
-        Err(error) if !error.is("ACCOUNT_UNKNOWN") => return Err(error),
+        Err(error) if !error.is(reason::ACCOUNT_UNKNOWN) => return Err(error),
         _ => {}
     }
     let offices = directory::all_offices(&admin).await?;

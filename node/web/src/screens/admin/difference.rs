@@ -1,7 +1,7 @@
 //! Human-readable labels for the changes that catalogue files would make. [`okno_client::catalogue`] does the
 //! comparison.
 
-use crate::ui::Language;
+use crate::prelude::*;
 use okno_client::catalogue::description::{Property, SERVICE};
 
 pub use okno_client::catalogue::{

@@ -1,28 +1,6 @@
-//! Access to the fields of large forms, and normalisation of typed text.
+//! Normalisation of typed text.
 
-use crate::ui::Language;
-use serde::Deserialize;
-
-/// The names and values of a submitted form, in form order. A name may occur more than once.
-#[derive(Debug, Clone, Deserialize, Default)]
-#[serde(transparent)]
-pub struct Fields(pub Vec<(String, String)>);
-
-impl Fields {
-    /// Returns a field's first value, trimmed, or an empty string if the field is missing.
-    pub fn get(&self, name: &str) -> &str {
-        self.all(name).next().unwrap_or_default()
-    }
-
-    pub fn all<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a str> {
-        self.0.iter().filter(move |(own, _)| own == name).map(|(_, value)| value.trim())
-    }
-
-    /// Returns true if a field is non-empty, such as a ticked checkbox or a given confirmation.
-    pub fn has(&self, name: &str) -> bool {
-        !self.get(name).is_empty()
-    }
-}
+use crate::prelude::*;
 
 /// Splits a list typed with commas, semicolons or line breaks into trimmed, non-empty items.
 pub fn split_list(text: &str) -> Vec<String> {

@@ -1,36 +1,18 @@
 //! The grants of portals, connectors and `admin` certificates, and the access mode.
 
-use super::{
-    Admin, Done, check_unchanged,
-    fields::{Fields, split_list},
-    filter_box, record_digest, redirect_done,
-};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, get_post, post},
-    screens::url_with,
-    server::App,
-    ui::{
-        Language,
-        parts::{Field, choice, empty_message, field, note, request},
-    },
-};
-use axum::{Form, Router, extract::Query};
-use maud::{Markup, html};
-use okno_client::v1::{self, AccessMode};
-use serde::Deserialize;
-use std::sync::Arc;
+use super::{Done, check_unchanged, fields::split_list, filter_box, record_digest, redirect_done};
+use crate::prelude::*;
+use okno_client::v1::AccessMode;
 
 const LIST: &str = "/admin/grants";
 const ONE: &str = "/admin/grants/one";
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route(LIST, get(list))
-        .route(ONE, get_post(one, save))
-        .route("/admin/grants/revoke", post(revoke))
-        .route("/admin/grants/mode", post(switch_mode))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route(LIST, ADMINS, get(list))
+        .route(ONE, ADMINS, get_post(one, save))
+        .route("/admin/grants/revoke", ADMINS, post(revoke))
+        .route("/admin/grants/mode", ADMINS, post(switch_mode))
 }
 
 fn kinds(l: Language) -> [(&'static str, &'static str); 3] {
@@ -58,7 +40,7 @@ pub(crate) fn reach(l: Language, grant: &v1::Grant) -> &'static str {
     }
 }
 
-async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Markup> {
     let l = admin.l;
     let found = admin.call(v1::ListGrantsRequest::default()).await?;
     let strict = found.mode() == AccessMode::Strict;
@@ -86,7 +68,7 @@ async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
         @if found.grants.is_empty() && found.unlisted.is_empty() { (empty_message(l.t("Разрешений пока нет", "There are no grants yet"))) }
         @else {
             table {
-                thead { tr { th { (l.t("Сертификат", "Certificate")) } th { (l.t("Дела", "Cases")) } th { (l.t("Основание", "Note")) } } }
+                (columns(l, &[Column::Text("Сертификат", "Certificate"), Column::Text("Дела", "Cases"), Column::Text("Основание", "Note")]))
                 tbody #grants {
                     @for grant in &found.grants {
                         tr { th scope="row" { (link(&grant.kind, &grant.id)) } td { (reach(l, grant)) } td { (grant.note) } }
@@ -128,7 +110,11 @@ fn stored(found: &v1::ListGrantsResponse, kind: &str, id: &str) -> v1::Grant {
     found.grants.iter().find(|grant| grant.kind == kind && grant.id == id).cloned().unwrap_or_default()
 }
 
-async fn one(admin: Admin, Query(identity): Query<Identity>, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn one(
+    admin: SignedIn,
+    Query(identity): Query<Identity>,
+    Query(done): Query<Done>,
+) -> PageResult<Markup> {
     let l = admin.l;
     // People paste the whole identity, whose kind then wins over the chosen one.
     let mut typed = identity.id.rsplit('/').map(str::trim);
@@ -179,7 +165,7 @@ async fn one(admin: Admin, Query(identity): Query<Identity>, Query(done): Query<
 }
 
 /// Reads a quota as people type it, with spaces or a percent sign. An empty field means the default.
-fn quota_from(l: Language, fields: &Fields, name: &str) -> PageResult<Option<u32>> {
+fn quota_from(l: Language, fields: &Posted, name: &str) -> PageResult<Option<u32>> {
     let digits: String = fields.get(name).chars().filter(|one| !one.is_whitespace() && *one != '%').collect();
     let message =
         l.t("Впишите целое число или оставьте поле пустым", "Type a whole number, or leave the field empty");
@@ -187,7 +173,7 @@ fn quota_from(l: Language, fields: &Fields, name: &str) -> PageResult<Option<u32
     number.map_err(|_| PageError::new(l, message).with_field(name, message))
 }
 
-async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+async fn save(admin: SignedIn, fields: Posted) -> PageResult {
     let (l, kind, id) = (admin.l, fields.get("kind"), fields.get("id"));
     let codes = |name: &str| {
         let mut codes = split_list(&fields.get(name).replace(' ', ","));
@@ -200,7 +186,7 @@ async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
         actions: fields.all("grant.actions").map(str::to_owned).collect(),
         services: codes("grant.services"),
         offices: codes("grant.offices"),
-        all_cases: fields.has("grant.all_cases"),
+        all_cases: fields.is_set("grant.all_cases"),
         quotas: Some(v1::GrantQuotas {
             bookings_percent: quota_from(l, &fields, "grant.quotas.bookings_percent")?,
             bookings_per_reference: quota_from(l, &fields, "grant.quotas.bookings_per_reference")?,
@@ -210,7 +196,7 @@ async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
     };
     let found = admin.call(v1::ListGrantsRequest::default()).await?;
     check_unchanged(l, &fields, &stored(&found, kind, id), &wanted)?;
-    let put = v1::PutGrantRequest { meta: forms::meta(fields.get("request"), 0), grant: Some(wanted) };
+    let put = v1::PutGrantRequest { meta: fields.meta(), grant: Some(wanted) };
     admin.put(put).await.map_err(|error| {
         let unknown = [("service", "grant.services"), ("office", "grant.offices")]
             .into_iter()
@@ -225,21 +211,19 @@ async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
     Ok(redirect_done(LIST, &[], "saved", &format!("{kind}/{id}")))
 }
 
-async fn revoke(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+async fn revoke(admin: SignedIn, fields: Posted) -> PageResult {
     let (kind, id) = (fields.get("kind").to_owned(), fields.get("id").to_owned());
     let name = format!("{kind}/{id}");
-    admin.put(v1::RevokeGrantRequest { meta: forms::meta(fields.get("request"), 0), kind, id }).await?;
+    admin.put(v1::RevokeGrantRequest { meta: fields.meta(), kind, id }).await?;
     Ok(redirect_done(LIST, &[], "revoked", &name))
 }
 
-async fn switch_mode(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+async fn switch_mode(admin: SignedIn, fields: Posted) -> PageResult {
     let (mode, name) = match fields.get("mode") {
         "strict" => (AccessMode::Strict, admin.l.t("строгий режим", "strict mode")),
         "legacy" => (AccessMode::Legacy, admin.l.t("прежний режим", "legacy mode")),
         _ => (AccessMode::Unspecified, ""),
     };
-    admin
-        .put(v1::SetAccessModeRequest { meta: forms::meta(fields.get("request"), 0), mode: mode.into() })
-        .await?;
+    admin.put(v1::SetAccessModeRequest { meta: fields.meta(), mode: mode.into() }).await?;
     Ok(redirect_done(LIST, &[], "saved", name))
 }

@@ -2,30 +2,16 @@
 //!
 //! An upload is too large to travel in the report's page, so the node keeps it in memory until it is confirmed.
 
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, get_post, post},
-    screens::migration::mapping,
-    server::App,
-    ui::{
-        Language, page,
-        parts::{Field, field, note},
-    },
-    visit::SignedIn,
-};
+use crate::{prelude::*, screens::migration::mapping};
 use axum::{
-    Extension, Form, Router,
-    extract::{DefaultBodyLimit, Multipart, Query},
-    response::IntoResponse,
+    Extension,
+    extract::{DefaultBodyLimit, Multipart},
 };
 use http::header;
-use maud::{Markup, html};
 use okno_import::{
     File, Halt, Input, Mapping, Message, Mode, Options, Plan, Reading, Remote, Report, Severity,
     UPLOAD_BYTES_MAX,
 };
-use serde::Deserialize;
 use std::{
     collections::VecDeque,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -34,7 +20,6 @@ use std::{
 use tokio::sync::Semaphore;
 
 const PATH: &str = "/services/import";
-const ROLES: [&str; 2] = ["administrator", "editor"];
 /// The number of uploads that a node keeps, and for how long.
 const UPLOADS_MAX: usize = 4;
 const UPLOAD_LIFETIME: Duration = Duration::from_secs(60 * 60);
@@ -42,15 +27,15 @@ const UPLOAD_LIFETIME: Duration = Duration::from_secs(60 * 60);
 const FINDINGS_SHOWN: usize = 20;
 const PLACES_SHOWN: usize = 3;
 
-pub fn routes() -> Router<Arc<App>> {
+pub fn routes() -> Pages {
     // The other fields and the multipart framing need a little room.
     let large = DefaultBodyLimit::max(UPLOAD_BYTES_MAX + (64 << 10));
-    Router::new()
-        .route(PATH, get_post(show, check).layer(large))
-        .route("/services/import/confirm", post(confirm))
-        .route("/services/import/mapping", get_post(saved_mapping, remap))
-        .route("/services/import/report", get(download))
-        .layer(Extension(Arc::new(Uploads { kept: Mutex::default(), parser: Arc::new(Semaphore::new(1)) })))
+    Pages::new()
+        .route(PATH, EDITORS, get_post(show, check).layer(large))
+        .route("/services/import/confirm", EDITORS, post(confirm))
+        .route("/services/import/mapping", EDITORS, get_post(saved_mapping, remap))
+        .route("/services/import/report", EDITORS, get(download))
+        .sharing(Arc::new(Uploads { kept: Mutex::default(), parser: Arc::new(Semaphore::new(1)) }))
 }
 
 /// The files and options of one import.
@@ -148,7 +133,6 @@ fn text(l: Language, message: &Message) -> &str {
 }
 
 async fn show(signed: SignedIn) -> PageResult<Markup> {
-    signed.require_role(&ROLES)?;
     let l = signed.l;
     let title = l.t("Импорт услуг", "Import of services");
     let file = |name: &str, label: &str, hint: &str| {
@@ -222,7 +206,6 @@ async fn check(
     Extension(uploads): Extension<Arc<Uploads>>,
     form: Multipart,
 ) -> PageResult<Markup> {
-    signed.require_role(&ROLES)?;
     let upload = Arc::new(read_upload(signed.l, form).await?);
     respond(&signed, &uploads, upload, forms::new_id(), true).await
 }
@@ -237,7 +220,6 @@ async fn confirm(
     Extension(uploads): Extension<Arc<Uploads>>,
     Form(token): Form<Token>,
 ) -> PageResult<Markup> {
-    signed.require_role(&ROLES)?;
     let Kept { upload, token, .. } = uploads.find(&signed, &token.upload)?;
     respond(&signed, &uploads, upload, token, false).await
 }
@@ -247,7 +229,6 @@ async fn saved_mapping(
     Extension(uploads): Extension<Arc<Uploads>>,
     Query(token): Query<Token>,
 ) -> PageResult {
-    signed.require_role(&ROLES)?;
     let kept = uploads.find(&signed, &token.upload)?;
     Ok(mapping::download(&kept.reading, &kept.upload.mapping))
 }
@@ -256,9 +237,8 @@ async fn remap(
     signed: SignedIn,
     Extension(uploads): Extension<Arc<Uploads>>,
     Query(token): Query<Token>,
-    Form(posted): Form<mapping::Posted>,
+    posted: Posted,
 ) -> PageResult<Markup> {
-    signed.require_role(&ROLES)?;
     let Kept { upload, token, reading, .. } = uploads.find(&signed, &token.upload)?;
     let mut upload =
         Upload { mapping: mapping::apply(&reading, &upload.mapping, &posted), ..Upload::clone(&upload) };
@@ -271,7 +251,6 @@ async fn download(
     Extension(uploads): Extension<Arc<Uploads>>,
     Query(token): Query<Token>,
 ) -> PageResult {
-    signed.require_role(&ROLES)?;
     let report = uploads.find(&signed, &token.upload)?.report;
     let headers = [
         (header::CONTENT_TYPE, "text/plain; charset=utf-8"),

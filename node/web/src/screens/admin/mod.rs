@@ -18,31 +18,14 @@ mod signatory;
 mod templates;
 mod windows;
 
-use crate::{
-    error::{PageError, PageResult},
-    routing::get,
-    screens::url_with,
-    server::App,
-    ui::{Language, page, parts::note},
-    visit::{AuthRejection, SignedIn},
-};
-use axum::{
-    Router,
-    extract::{FromRef, FromRequestParts},
-    response::{IntoResponse, Redirect, Response},
-};
-use fields::Fields;
-use http::request::Parts;
-use maud::{Markup, html};
+use crate::prelude::*;
 use okno_client::Call;
 use prost::Message;
-use serde::Deserialize;
 use sha2::{Digest, Sha256};
-use std::{ops::Deref, sync::Arc};
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/admin", get(|| async { Redirect::to("/admin/people") }))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/admin", ADMINS, get(|| async { Redirect::to("/admin/people") }))
         .merge(people::routes())
         .merge(offices::routes())
         .merge(windows::routes())
@@ -57,44 +40,19 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(cluster::routes())
 }
 
-/// A request extractor that admits only signed-in administrators.
-struct Admin(SignedIn);
-
-impl Deref for Admin {
-    type Target = SignedIn;
-
-    fn deref(&self) -> &SignedIn {
-        &self.0
-    }
-}
-
-impl<S> FromRequestParts<S> for Admin
-where
-    Arc<App>: FromRef<S>,
-    S: Send + Sync,
-{
-    type Rejection = AuthRejection;
-
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, AuthRejection> {
-        let signed = SignedIn::from_request_parts(parts, state).await?;
-        signed.require_role(&["administrator"]).map_err(AuthRejection::Error)?;
-        Ok(Self(signed))
-    }
-}
-
-impl Admin {
+impl SignedIn {
     /// Makes a call that changes data, and attaches validation errors to their form fields. Form fields must
     /// therefore have the same names as in the API.
     async fn put<C: Call>(&self, request: C) -> PageResult<C::Response> {
         self.call(request).await.map_err(|mut error| {
-            if error.is("FIELD_INVALID") || error.is("FIELD_TOO_LONG") {
+            if error.is(reason::FIELD_INVALID) || error.is(reason::FIELD_TOO_LONG) {
                 error.fields = error
                     .details
                     .iter()
                     .map(|(field, text)| (field.clone(), fields::expected(self.l, text)))
                     .collect();
             }
-            if error.is("WORKSTATION_TAKEN") {
+            if error.is(reason::WORKSTATION_TAKEN) {
                 let at = |name: &str| error.details.get(name).cloned().unwrap_or_default();
                 let message = self.l.t("Стоит у окна", "Stands at window");
                 let message = format!("{message} {}, {}", at("window"), at("office"));
@@ -111,7 +69,7 @@ impl Admin {
     /// Renders a confirmation page for a change that would affect visitors. Nothing has been changed yet:
     /// confirming resubmits the same form with `sure` set. `urls` holds the form's action URL and the cancel
     /// URL.
-    fn confirm_page(&self, urls: [&str; 2], fields: &Fields, message: &str, button: &str) -> Response {
+    fn confirm_page(&self, urls: [&str; 2], fields: &Posted, message: &str, button: &str) -> Response {
         let l = self.l;
         let content = html! {
             h1 { (l.t("Там ждут люди", "People are waiting there")) }
@@ -154,7 +112,7 @@ impl Done {
 fn missing_at<T>(read: PageResult<T>) -> PageResult<Result<T, u64>> {
     match read {
         Ok(found) => Ok(Ok(found)),
-        Err(error) if error.is("DIRECTORY_ENTRY_UNKNOWN") => {
+        Err(error) if error.is(reason::DIRECTORY_ENTRY_UNKNOWN) => {
             let version = error.details.get("version").and_then(|version| version.parse().ok());
             Ok(Err(version.unwrap_or_default()))
         }
@@ -177,7 +135,7 @@ fn record_digest(record: &impl Message) -> String {
 /// whole records and that change would be lost. A resubmitted form finds its own change and passes.
 fn check_unchanged<M: Message + PartialEq>(
     l: Language,
-    fields: &Fields,
+    fields: &Posted,
     now: &M,
     wanted: &M,
 ) -> PageResult<()> {
@@ -211,7 +169,7 @@ mod tests {
     #[test]
     fn nobody_writes_over_a_change_of_somebody_else() {
         let office = |name: &str| Office { name: name.into(), ..Default::default() };
-        let fields = Fields(vec![("seen".into(), record_digest(&office("было")))]);
+        let fields = Posted(vec![("seen".into(), record_digest(&office("было")))]);
         let check = |now: &str| check_unchanged(Language::Russian, &fields, &office(now), &office("стало"));
         assert!(check("было").is_ok());
         assert!(check("стало").is_ok(), "the form was sent again");

@@ -1,37 +1,29 @@
 //! Office server management: shows each server's status, invites a new server, and admits a retired one so
 //! that it can sync its offline cases and bookings.
 
-use super::{Admin, fields::Fields, filter_box, secret::Secret};
-use crate::screens::directory;
+use super::{filter_box, secret::Secret};
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, post},
-    screens::{office::office_server, url_with},
-    server::App,
-    ui::{Language, time},
+    prelude::*,
+    screens::{directory, office::office_server},
 };
-use axum::{Form, Router, extract::Query, response::Redirect};
-use maud::{Markup, html};
-use okno_client::v1::{self, MachineStage};
-use std::sync::Arc;
+use okno_client::v1::MachineStage;
 
 /// The length of an invitation code in characters, which gives 100 bits.
 const CODE_LEN: usize = 20;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/admin/machines", get(list))
-        .route("/admin/machines/one", get(one))
-        .route("/admin/machines/invite", post(invite))
-        .route("/admin/machines/admit", post(admit))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/admin/machines", ADMINS, get(list))
+        .route("/admin/machines/one", ADMINS, get(one))
+        .route("/admin/machines/invite", ADMINS, post(invite))
+        .route("/admin/machines/admit", ADMINS, post(admit))
 }
 
 fn path(office: &str) -> String {
     url_with("/admin/machines/one", &[("office", office)])
 }
 
-async fn list(admin: Admin) -> PageResult<Markup> {
+async fn list(admin: SignedIn) -> PageResult<Markup> {
     let l = admin.l;
     let known = admin.call(v1::ListOfficeMachinesRequest::default()).await?.offices;
     let offices = directory::all_offices(&admin).await?;
@@ -48,7 +40,7 @@ async fn list(admin: Admin) -> PageResult<Markup> {
         p.subject { (l.t("Со своим сервером офис работает и без связи с центром.", "With a machine of its own an office works without its line.")) }
         div.bar { (filter_box(l, "#machines")) }
         table {
-            thead { tr { th { (l.t("Офис", "Office")) } th { (l.t("Сервер", "Machine")) } th.number { (l.t("Расхождений", "Open tasks")) } } }
+            (columns(l, &[Column::Text("Офис", "Office"), Column::Text("Сервер", "Machine"), Column::Number("Расхождений", "Open tasks")]))
             tbody #machines { @for (office, machines) in rows {
                 tr {
                     th scope="row" { a href=(path(&office.code)) { (office.name) } }
@@ -61,12 +53,12 @@ async fn list(admin: Admin) -> PageResult<Markup> {
     Ok(admin.page(title, content))
 }
 
-async fn office(admin: &Admin, fields: &Fields) -> PageResult<v1::Office> {
+async fn office(admin: &SignedIn, fields: &Posted) -> PageResult<v1::Office> {
     let request = v1::GetOfficeRequest { code: fields.get("office").to_owned(), ..Default::default() };
     Ok(admin.call(request).await?.office.unwrap_or_default())
 }
 
-async fn one(admin: Admin, Query(query): Query<Fields>) -> PageResult<Markup> {
+async fn one(admin: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let (l, office) = (admin.l, office(&admin, &query).await?);
     let (servers, offset) = (office_server::of(&admin, &office.code).await?, office.utc_offset_minutes);
     let title = l.t("Офисный сервер", "Office machine");
@@ -81,10 +73,10 @@ async fn one(admin: Admin, Query(query): Query<Fields>) -> PageResult<Markup> {
         @if !servers.machines.is_empty() {
             h2 { (l.t("Все серверы этого офиса", "All machines of this office")) }
             table #generations {
-                thead { tr {
-                    th { "№" } th { (l.t("Состояние", "State")) } th { (l.t("С какого времени", "Since")) }
-                    th.number { (l.t("Передано записей", "Entries told")) } th { span.unseen { (l.t("Действия", "Actions")) } }
-                } }
+                (columns(l, &[
+                    Column::Text("№", "№"), Column::Text("Состояние", "State"), Column::Text("С какого времени", "Since"),
+                    Column::Number("Передано записей", "Entries told"), Column::Actions,
+                ]))
                 tbody { @for one in &servers.machines { tr {
                     th scope="row" { (one.generation) }
                     td { @if one.stage() == MachineStage::InCharge { (l.t("действующий", "in charge")) } @else { (office_server::stage(l, one.stage())) } }
@@ -130,9 +122,9 @@ fn admit_form(l: Language, office: &str, generation: u64) -> Markup {
     )
 }
 
-async fn invite(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Markup> {
+async fn invite(admin: SignedIn, fields: Posted) -> PageResult<Markup> {
     let (l, office, code) = (admin.l, office(&admin, &fields).await?, fields.get("code"));
-    let meta = forms::meta(fields.get("request"), 0);
+    let meta = fields.meta();
     admin
         .put(v1::InviteMachineRequest {
             meta,
@@ -155,10 +147,10 @@ async fn invite(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Markup> 
     Ok(secret.page(&admin))
 }
 
-async fn admit(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Redirect> {
+async fn admit(admin: SignedIn, fields: Posted) -> PageResult<Redirect> {
     let office = fields.get("office");
     let generation = fields.get("generation").parse().map_err(|_| PageError::not_found(admin.l))?;
-    let meta = forms::meta(fields.get("request"), 0);
+    let meta = fields.meta();
     admin.put(v1::AdmitMachineRequest { meta, office: office.to_owned(), generation }).await?;
     Ok(Redirect::to(&path(office)))
 }

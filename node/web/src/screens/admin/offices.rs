@@ -1,34 +1,20 @@
 //! Office management: names, addresses, and each office's windows and devices.
 
 use super::{
-    Admin, Done, check_unchanged, devices,
-    fields::{Fields, split_list},
-    filter_box, missing_at, record_digest, redirect_done, windows,
+    Done, check_unchanged, devices, fields::split_list, filter_box, missing_at, record_digest, redirect_done,
+    windows,
 };
-use crate::screens::directory;
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, get_post, post},
-    screens::{absences, lists::every, url_with},
-    server::App,
-    ui::{
-        Language,
-        parts::{Field, choice, field, request},
-    },
+    prelude::*,
+    screens::{absences, directory},
 };
-use axum::{Form, Router, extract::Query};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
-use std::sync::Arc;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/admin/offices", get(list))
-        .route("/admin/offices/add", get_post(add, create))
-        .route("/admin/offices/one", get_post(one, save))
-        .route("/admin/offices/remove", post(remove))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/admin/offices", ADMINS, get(list))
+        .route("/admin/offices/add", ADMINS, get_post(add, create))
+        .route("/admin/offices/one", ADMINS, get_post(one, save))
+        .route("/admin/offices/remove", ADMINS, post(remove))
 }
 
 /// Russia's time zones: the UTC offset in minutes, the IANA name and a label.
@@ -46,7 +32,7 @@ const ZONES: [(i32, &str, &str); 11] = [
     (720, "Asia/Kamchatka", "Камчатка"),
 ];
 
-async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Markup> {
     let l = admin.l;
     let offices = directory::all_offices(&admin).await?;
     let content = html! {
@@ -54,7 +40,10 @@ async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
         (done.note(l))
         div.bar { (filter_box(l, "#offices")) a.button href="/admin/offices/add" { (l.t("Добавить офис", "Add an office")) } }
         table {
-            thead { tr { th { (l.t("Офис", "Office")) } th { (l.t("Адрес", "Address")) } th { (l.t("Код", "Code")) } th { (l.t("Терминалы", "Kiosks")) } } }
+            (columns(l, &[
+                Column::Text("Офис", "Office"), Column::Text("Адрес", "Address"), Column::Text("Код", "Code"),
+                Column::Text("Терминалы", "Kiosks"),
+            ]))
             tbody #offices { @for office in offices.iter() {
                 tr { th scope="row" { a href=(address(&office.code)) { (office.name) } } td { @if office.successor.is_empty() { (office.address) } @else { (l.t("Закрыт, преемник: ", "Closed, successor: ")) (office.successor) } } td { (office.code) } td { (office.kiosks.join(", ")) } }
             } }
@@ -182,7 +171,7 @@ fn form(l: Language, office: &v1::Office, adding: bool) -> Markup {
 }
 
 /// Returns `office` with the form's values applied to it.
-fn from_form(fields: &Fields, office: v1::Office) -> v1::Office {
+fn from_form(fields: &Posted, office: v1::Office) -> v1::Office {
     let text = |name: &str| fields.get(name).to_owned();
     let (minutes, zone) = fields.get("zone").split_once(' ').unwrap_or_default();
     let boards = split_list(fields.get("office.boards"));
@@ -206,7 +195,7 @@ fn from_form(fields: &Fields, office: v1::Office) -> v1::Office {
     }
 }
 
-async fn add(admin: Admin) -> PageResult<Markup> {
+async fn add(admin: SignedIn) -> PageResult<Markup> {
     let l = admin.l;
     // Default to the region and time zone of an existing office, which a new one most likely shares.
     let first =
@@ -229,7 +218,7 @@ async fn add(admin: Admin) -> PageResult<Markup> {
     Ok(admin.page(l.t("Новый офис", "A new office"), content))
 }
 
-async fn put(admin: &Admin, fields: &Fields, office: v1::Office, version: u64) -> PageResult {
+async fn put(admin: &SignedIn, fields: &Posted, office: v1::Office, version: u64) -> PageResult {
     let (code, name) = (office.code.clone(), office.name.clone());
     let meta = forms::meta_seen(fields.get("request"), 0, version);
     admin.put(v1::PutOfficeRequest { meta, office: Some(office) }).await.map_err(|mut error| {
@@ -243,7 +232,7 @@ async fn put(admin: &Admin, fields: &Fields, office: v1::Office, version: u64) -
     Ok(redirect_done("/admin/offices/one", &[("code", &code)], "saved", &name))
 }
 
-async fn create(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+async fn create(admin: SignedIn, fields: Posted) -> PageResult {
     let l = admin.l;
     let office = from_form(&fields, v1::Office::default());
     let version = match missing_at(read_versioned(&admin, &office.code).await)? {
@@ -279,17 +268,17 @@ struct Code {
 }
 
 /// Fetches an office and its windows.
-pub async fn read(admin: &Admin, code: &str) -> PageResult<(v1::Office, Vec<v1::Window>)> {
+pub async fn read(admin: &SignedIn, code: &str) -> PageResult<(v1::Office, Vec<v1::Window>)> {
     read_versioned(admin, code).await.map(|(office, windows, _)| (office, windows))
 }
 
 /// Fetches an office and its windows, together with the directory version that a subsequent change must name.
-pub async fn read_versioned(admin: &Admin, code: &str) -> PageResult<(v1::Office, Vec<v1::Window>, u64)> {
+pub async fn read_versioned(admin: &SignedIn, code: &str) -> PageResult<(v1::Office, Vec<v1::Window>, u64)> {
     let found = admin.call(v1::GetOfficeRequest { code: code.to_owned(), ..Default::default() }).await?;
     Ok((found.office.unwrap_or_default(), found.windows, found.version))
 }
 
-async fn one(admin: Admin, Query(code): Query<Code>, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn one(admin: SignedIn, Query(code): Query<Code>, Query(done): Query<Done>) -> PageResult<Markup> {
     let l = admin.l;
     let (office, at) = read(&admin, &code.code).await?;
     let accounts = every!(admin.call, ListAccountsRequest {}, accounts);
@@ -320,16 +309,16 @@ async fn one(admin: Admin, Query(code): Query<Code>, Query(done): Query<Done>) -
     Ok(admin.page(&office.name, content))
 }
 
-async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+async fn save(admin: SignedIn, fields: Posted) -> PageResult {
     let (now, _, version) = read_versioned(&admin, fields.get("office.code")).await?;
     let wanted = from_form(&fields, now.clone());
     check_unchanged(admin.l, &fields, &now, &wanted)?;
     put(&admin, &fields, wanted, version).await
 }
 
-async fn remove(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+async fn remove(admin: SignedIn, fields: Posted) -> PageResult {
     let code = fields.get("code").to_owned();
-    if !fields.has("sure") {
+    if !fields.is_set("sure") {
         let bookings = every!(admin.call, ListBookingsRequest { office: code.clone() }, bookings);
         let expected = bookings.iter().filter(|booking| booking.state() == v1::BookingState::Booked).count();
         if expected > 0 {
@@ -344,7 +333,7 @@ async fn remove(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
         }
     }
     let request = v1::RemoveOfficeRequest {
-        meta: forms::meta(fields.get("request"), 0),
+        meta: fields.meta(),
         code: code.clone(),
         successor: fields.get("successor").to_owned(),
     };

@@ -1,47 +1,30 @@
 //! Staff management: people, their roles and offices, and their sign-in credentials.
 
 use super::{
-    Admin, Done, check_unchanged,
-    fields::{Fields, latin},
-    filter_box, missing_at, record_digest, redirect_done,
+    Done, check_unchanged, fields::latin, filter_box, missing_at, record_digest, redirect_done,
     secret::Secret,
 };
-use crate::screens::directory;
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get_post, post},
-    screens::lists::every,
-    server::App,
-    ui::{
-        Language, labels,
-        parts::{Field, choice, empty_message, field, note, request},
-        time,
-    },
-};
-use axum::{Form, Router, extract::Query, response::Response};
-use maud::{Markup, html};
-use okno_client::v1::{self, AccountKind};
-use serde::Deserialize;
-use std::{collections::BTreeMap, sync::Arc};
+use crate::{prelude::*, screens::directory};
+use okno_client::v1::AccountKind;
+use std::collections::BTreeMap;
 
 /// The length of an initial password, in characters.
 const PASSWORD_LEN: usize = 12;
 /// The maximum number of rows displayed. To find others, the user types more of the name.
 const ROWS_MAX: usize = 200;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/admin/people", get_post(list, list))
-        .route("/admin/people/list", get_post(fragment, fragment))
-        .route("/admin/people/add", get_post(add, create))
-        .route("/admin/people/one", get_post(one, save))
-        .route("/admin/people/password", post(password))
-        .route("/admin/people/signatory", post(super::signatory::save))
-        .route("/admin/people/esia", post(esia))
-        .route("/admin/people/unlock", post(unlock))
-        .route("/admin/people/close", post(close))
-        .route("/admin/people/remove", post(remove))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/admin/people", ADMINS, get_post(list, list))
+        .route("/admin/people/list", ADMINS, get_post(fragment, fragment))
+        .route("/admin/people/add", ADMINS, get_post(add, create))
+        .route("/admin/people/one", ADMINS, get_post(one, save))
+        .route("/admin/people/password", ADMINS, post(password))
+        .route("/admin/people/signatory", ADMINS, post(super::signatory::save))
+        .route("/admin/people/esia", ADMINS, post(esia))
+        .route("/admin/people/unlock", ADMINS, post(unlock))
+        .route("/admin/people/close", ADMINS, post(close))
+        .route("/admin/people/remove", ADMINS, post(remove))
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -50,7 +33,7 @@ struct Find {
     find: String,
 }
 
-async fn list(admin: Admin, Query(done): Query<Done>, Form(find): Form<Find>) -> PageResult<Markup> {
+async fn list(admin: SignedIn, Query(done): Query<Done>, Form(find): Form<Find>) -> PageResult<Markup> {
     let l = admin.l;
     let rows = rows(&admin, &find.find).await?;
     let content = html! {
@@ -71,11 +54,11 @@ async fn list(admin: Admin, Query(done): Query<Done>, Form(find): Form<Find>) ->
     Ok(admin.page(l.t("Сотрудники", "People"), content))
 }
 
-async fn fragment(admin: Admin, Form(find): Form<Find>) -> PageResult<Markup> {
+async fn fragment(admin: SignedIn, Form(find): Form<Find>) -> PageResult<Markup> {
     rows(&admin, &find.find).await
 }
 
-async fn accounts(admin: &Admin, ids: Vec<String>) -> PageResult<BTreeMap<String, v1::Account>> {
+async fn accounts(admin: &SignedIn, ids: Vec<String>) -> PageResult<BTreeMap<String, v1::Account>> {
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }
@@ -87,7 +70,7 @@ async fn accounts(admin: &Admin, ids: Vec<String>) -> PageResult<BTreeMap<String
     Ok(accounts.into_iter().map(|account| (account.id.clone(), account)).collect())
 }
 
-async fn rows(admin: &Admin, find: &str) -> PageResult<Markup> {
+async fn rows(admin: &SignedIn, find: &str) -> PageResult<Markup> {
     let l = admin.l;
     let (people, (offices, names)) =
         tokio::try_join!(directory::all_people(admin), directory::named_offices(admin))?;
@@ -105,7 +88,10 @@ async fn rows(admin: &Admin, find: &str) -> PageResult<Markup> {
         @if rows.is_empty() { (empty_message(l.t("Никого не нашлось", "Nobody was found"))) }
         @else {
             table {
-                thead { tr { th { (l.t("Сотрудник", "Person")) } th { (l.t("Имя для входа", "Name to sign in")) } th { (l.t("Роль", "Role")) } th { (l.t("Офисы", "Offices")) } th { (l.t("Вход", "Access")) } } }
+                (columns(l, &[
+                    Column::Text("Сотрудник", "Person"), Column::Text("Имя для входа", "Name to sign in"), Column::Text("Роль", "Role"),
+                    Column::Text("Офисы", "Offices"), Column::Text("Вход", "Access"),
+                ]))
                 tbody { @for person in rows.iter().take(ROWS_MAX) {
                     tr {
                         th scope="row" { a href=(format!("/admin/people/one?id={}", person.person_id)) { (person.name) } }
@@ -130,13 +116,13 @@ fn access(l: Language, account: Option<&v1::Account>, offset: i32) -> Markup {
         } @else if account.password_due { (l.t("первый пароль ещё не сменён", "first password not changed yet")) }
         @else if account.used_at.is_some() { (l.t("последний раз ", "last seen ")) (time::moment(account.used_at.as_ref(), offset)) }
         @else { (l.t("сейчас не в системе", "not signed in")) }
-        @if account.second_factor { " " span.tag { (l.t("вход с кодом", "second factor")) } }
-        @if account.esia_oid != 0 { " " span.tag { (l.t("Госуслуги", "ESIA")) } }
+        @if account.second_factor { " " (Tag::Plain.of(l.t("вход с кодом", "second factor"))) }
+        @if account.esia_oid != 0 { " " (Tag::Plain.of(l.t("Госуслуги", "ESIA"))) }
     }
 }
 
 async fn form(
-    admin: &Admin,
+    admin: &SignedIn,
     person: &v1::OfficePerson,
     offices: &[v1::Office],
     adding: bool,
@@ -145,16 +131,16 @@ async fn form(
     let authorities = admin.call(v1::ListAuthoritiesRequest::default()).await?.authorities;
     let authorities = authorities.iter().map(|one| (one.code.as_str(), labels::text(l, one.name.as_ref())));
     let roles = [
-        "officer",
-        "head",
-        "director",
-        "courier",
-        "call-operator",
-        "authority",
-        "administrator",
-        "editor",
-        "auditor",
-        "security",
+        Role::Officer.name(),
+        Role::Head.name(),
+        Role::Director.name(),
+        Role::Courier.name(),
+        Role::CallOperator.name(),
+        Role::Authority.name(),
+        Role::Administrator.name(),
+        Role::Editor.name(),
+        Role::Auditor.name(),
+        Role::Security.name(),
     ]
     .map(|role| (role, labels::role(l, role)));
     Ok(html! {
@@ -178,10 +164,10 @@ async fn form(
     })
 }
 
-async fn add(admin: Admin) -> PageResult<Markup> {
+async fn add(admin: SignedIn) -> PageResult<Markup> {
     let l = admin.l;
     let offices = directory::all_offices(&admin).await?;
-    let person = v1::OfficePerson { role: "officer".to_owned(), ..Default::default() };
+    let person = v1::OfficePerson { role: Role::Officer.name().to_owned(), ..Default::default() };
     let inputs = form(&admin, &person, &offices, true).await?;
     let content = html! {
         h1 { (l.t("Новый сотрудник", "A new person")) }
@@ -196,7 +182,7 @@ async fn add(admin: Admin) -> PageResult<Markup> {
 }
 
 /// Builds a person from the form. An empty sign-in name is derived from the surname.
-fn from_form(l: Language, fields: &Fields) -> PageResult<v1::OfficePerson> {
+fn from_form(l: Language, fields: &Posted) -> PageResult<v1::OfficePerson> {
     let name = fields.get("person.name");
     let id = match fields.get("person.id") {
         "" => latin(name.split_whitespace().next().unwrap_or_default()),
@@ -204,11 +190,11 @@ fn from_form(l: Language, fields: &Fields) -> PageResult<v1::OfficePerson> {
     };
     let (role, offices) = (fields.get("person.role"), fields.all("person.offices").map(str::to_owned));
     let offices: Vec<String> = offices.collect();
-    if ["officer", "head", "courier"].contains(&role) && offices.is_empty() {
+    if is_among(role, &[Role::Officer, Role::Head, Role::Courier]) && offices.is_empty() {
         return Err(PageError::new(l, l.t("Отметьте хотя бы один офис", "Tick at least one office")));
     }
     let of_authority =
-        |name: &str| if role == "authority" { fields.get(name).to_owned() } else { String::new() };
+        |name: &str| if is_among(role, AUTHORITIES) { fields.get(name).to_owned() } else { String::new() };
     let position = v1::StaffPosition {
         post: okno_application::typed::line(fields.get("person.position.post")),
         authority: of_authority("person.position.authority"),
@@ -219,7 +205,7 @@ fn from_form(l: Language, fields: &Fields) -> PageResult<v1::OfficePerson> {
     Ok(v1::OfficePerson { person_id: id, name: name.to_owned(), role: role.to_owned(), offices, position })
 }
 
-async fn create(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Markup> {
+async fn create(admin: SignedIn, fields: Posted) -> PageResult<Markup> {
     let l = admin.l;
     let mut person = from_form(l, &fields)?;
     // The sign-in page converts names to lowercase.
@@ -246,8 +232,8 @@ async fn create(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Markup> 
 /// Sets a person's initial password and displays it. The call's request id is derived from the form's id and
 /// `n` (see [`forms::meta`]).
 async fn issue_password(
-    admin: &Admin,
-    fields: &Fields,
+    admin: &SignedIn,
+    fields: &Posted,
     n: u32,
     person: &v1::OfficePerson,
 ) -> PageResult<Markup> {
@@ -278,18 +264,18 @@ struct Id {
     id: String,
 }
 
-async fn person(admin: &Admin, id: &str) -> PageResult<v1::OfficePerson> {
+async fn person(admin: &SignedIn, id: &str) -> PageResult<v1::OfficePerson> {
     person_versioned(admin, id).await.map(|(person, _)| person)
 }
 
 /// Fetches a person, together with the directory version that a subsequent change must name.
-async fn person_versioned(admin: &Admin, id: &str) -> PageResult<(v1::OfficePerson, u64)> {
+async fn person_versioned(admin: &SignedIn, id: &str) -> PageResult<(v1::OfficePerson, u64)> {
     let request = v1::GetPersonRequest { person_id: id.to_owned(), ..Default::default() };
     let found = admin.call(request).await?;
     Ok((found.person.unwrap_or_default(), found.version))
 }
 
-async fn one(admin: Admin, Query(id): Query<Id>, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn one(admin: SignedIn, Query(id): Query<Id>, Query(done): Query<Done>) -> PageResult<Markup> {
     let l = admin.l;
     let person = person(&admin, &id.id).await?;
     let account = accounts(&admin, vec![person.person_id.clone()]).await?.remove(&person.person_id);
@@ -349,7 +335,7 @@ async fn one(admin: Admin, Query(id): Query<Id>, Query(done): Query<Done>) -> Pa
     Ok(admin.page(&person.name, content))
 }
 
-async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+async fn save(admin: SignedIn, fields: Posted) -> PageResult {
     let l = admin.l;
     let mut wanted = from_form(l, &fields)?;
     let (now, version) = person_versioned(&admin, &wanted.person_id).await?;
@@ -371,7 +357,7 @@ async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
 
 /// Returns the id of the person that the form acts on. Fails if it is the administrator's own, so that nobody
 /// can lock themselves out.
-fn other_person_id(admin: &Admin, fields: &Fields) -> PageResult<String> {
+fn other_person_id(admin: &SignedIn, fields: &Posted) -> PageResult<String> {
     let (l, id) = (admin.l, fields.get("id"));
     if id != admin.me.id {
         return Ok(id.to_owned());
@@ -382,20 +368,20 @@ fn other_person_id(admin: &Admin, fields: &Fields) -> PageResult<String> {
     ))
 }
 
-async fn password(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Markup> {
+async fn password(admin: SignedIn, fields: Posted) -> PageResult<Markup> {
     let person = person(&admin, &other_person_id(&admin, &fields)?).await?;
     issue_password(&admin, &fields, 0, &person).await
 }
 
-async fn close_account(admin: &Admin, fields: &Fields, id: &str) -> PageResult<()> {
-    let (meta, kind) = (forms::meta(fields.get("request"), 0), AccountKind::Operator.into());
+async fn close_account(admin: &SignedIn, fields: &Posted, id: &str) -> PageResult<()> {
+    let (meta, kind) = (fields.meta(), AccountKind::Operator.into());
     match admin.put(v1::CloseAccountRequest { meta, kind, id: id.to_owned() }).await {
-        Err(error) if !error.is("ACCOUNT_UNKNOWN") => Err(error),
+        Err(error) if !error.is(reason::ACCOUNT_UNKNOWN) => Err(error),
         _ => Ok(()),
     }
 }
 
-async fn esia(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+async fn esia(admin: SignedIn, fields: Posted) -> PageResult {
     let id = other_person_id(&admin, &fields)?;
     let digits: String = fields
         .get("oid")
@@ -405,27 +391,25 @@ async fn esia(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
     let message = admin.l.t("Номер состоит из одних цифр", "The number has digits only");
     let oid = if digits.is_empty() { Ok(0) } else { digits.parse() };
     let oid = oid.map_err(|_| PageError::new(admin.l, message).with_field("oid", message))?;
-    admin
-        .put(v1::SetEsiaLinkRequest { meta: forms::meta(fields.get("request"), 0), id: id.clone(), oid })
-        .await?;
+    admin.put(v1::SetEsiaLinkRequest { meta: fields.meta(), id: id.clone(), oid }).await?;
     Ok(redirect_done("/admin/people/one", &[("id", &id)], "saved", &id))
 }
 
-async fn unlock(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
-    let (meta, id) = (forms::meta(fields.get("request"), 0), fields.get("id"));
+async fn unlock(admin: SignedIn, fields: Posted) -> PageResult {
+    let (meta, id) = (fields.meta(), fields.get("id"));
     admin
         .put(v1::UnlockAccountRequest { meta, kind: AccountKind::Operator.into(), id: id.to_owned() })
         .await?;
     Ok(redirect_done("/admin/people/one", &[("id", id)], "saved", id))
 }
 
-async fn close(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+async fn close(admin: SignedIn, fields: Posted) -> PageResult {
     let id = other_person_id(&admin, &fields)?;
     close_account(&admin, &fields, &id).await?;
     Ok(redirect_done("/admin/people/one", &[("id", &id)], "closed", &id))
 }
 
-async fn remove(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Response> {
+async fn remove(admin: SignedIn, fields: Posted) -> PageResult<Response> {
     let id = other_person_id(&admin, &fields)?;
     // Close the account first, so that nobody can be signed in without being in the directory.
     close_account(&admin, &fields, &id).await?;

@@ -1,35 +1,18 @@
 //! The page for an office's queue settings: hours, closed days, waiting rules, ticket groups, priority
 //! categories and booking. All settings are saved together.
 
-use super::{
-    Admin, Done, check_unchanged, fields::Fields, queue_form as form, record_digest, redirect_done, windows,
-};
-use crate::screens::directory;
+use super::{Done, check_unchanged, queue_form as form, record_digest, redirect_done, windows};
 use crate::{
-    error::PageResult,
-    forms,
-    routing::get_post,
-    screens::{names, url_with},
-    server::App,
-    ui::{
-        parts::{Field, choice, field, request},
-        time,
-    },
+    prelude::*,
+    screens::{directory, names},
 };
-use axum::{Form, Router, extract::Query};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of services in the table. The others are reached by a search.
 const SERVICES_MAX: usize = 40;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/admin/queue", get_post(show, save))
+pub fn routes() -> Pages {
+    Pages::new().route("/admin/queue", ADMINS, get_post(show, save))
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -42,7 +25,7 @@ struct OfficeQuery {
 }
 
 /// Fetches an office's queue settings and the directory version.
-async fn read(admin: &Admin, office: &str) -> PageResult<(v1::QueueSettings, u64)> {
+async fn read(admin: &SignedIn, office: &str) -> PageResult<(v1::QueueSettings, u64)> {
     let request = v1::GetQueueSettingsRequest { office: office.to_owned(), ..Default::default() };
     let found = admin.call(request).await?;
     Ok((found.settings.unwrap_or_default(), found.version))
@@ -52,7 +35,7 @@ async fn read(admin: &Admin, office: &str) -> PageResult<(v1::QueueSettings, u64
 /// 2, 01.01.2027 — 1`. `change` describes the proposed change. Returns an empty string if no visit is
 /// affected.
 pub async fn affected_bookings(
-    admin: &Admin,
+    admin: &SignedIn,
     office: &str,
     change: v1::ListBookingsRequest,
 ) -> PageResult<String> {
@@ -80,7 +63,7 @@ pub async fn affected_bookings(
 }
 
 async fn show(
-    admin: Admin,
+    admin: SignedIn,
     Query(query): Query<OfficeQuery>,
     Query(done): Query<Done>,
 ) -> PageResult<Markup> {
@@ -133,7 +116,7 @@ async fn show(
     Ok(admin.page(l.t("Очередь", "Queue"), content))
 }
 
-async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+async fn save(admin: SignedIn, fields: Posted) -> PageResult {
     let (l, office) = (admin.l, fields.get("office").to_owned());
     let (now, version) = read(&admin, &office).await?;
     let wanted = form::parse(l, &fields, now.clone())?;
@@ -142,7 +125,7 @@ async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
         let has = |settings: &v1::QueueSettings| settings.groups.iter().any(|group| group.letter == *letter);
         has(&now) && !has(&wanted)
     };
-    if !fields.has("sure") && now.groups.iter().any(|group| is_gone(&group.letter)) {
+    if !fields.is_set("sure") && now.groups.iter().any(|group| is_gone(&group.letter)) {
         let waiting = windows::active_tickets(&admin, &office)
             .await?
             .into_iter()
@@ -165,7 +148,7 @@ async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
             ));
         }
     }
-    if !fields.has("sure") {
+    if !fields.is_set("sure") {
         // This dry run also reports invalid settings. Nothing has been saved yet.
         let days = affected_bookings(
             &admin,

@@ -1,20 +1,8 @@
 //! Renders and parses the queue settings form. Settings that the form does not display are left unchanged.
 
-use super::{
-    fields::{Fields, letter},
-    filter_box,
-};
-use crate::{
-    error::{PageError, PageResult},
-    screens::names,
-    ui::{
-        Language,
-        parts::{Field, field},
-        time,
-    },
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, DayHours, PriorityCategory, QueueSettings, ServiceGroup, ServiceSlots};
+use super::{fields::letter, filter_box};
+use crate::{prelude::*, screens::names};
+use okno_client::v1::{DayHours, PriorityCategory, QueueSettings, ServiceGroup, ServiceSlots};
 
 /// A numeric queue setting: its API field name, its labels including the unit, and an accessor for its value.
 struct NumericSetting {
@@ -168,7 +156,7 @@ fn numbers(l: Language, numbers: &[NumericSetting], settings: &mut QueueSettings
 fn hours(l: Language, hours: &[DayHours]) -> Markup {
     html! {
         table.tight {
-            thead { tr { th { (l.t("День", "Day")) } th { (l.t("Открывается", "Opens")) } th { (l.t("Закрывается", "Closes")) } } }
+            (columns(l, &[Column::Text("День", "Day"), Column::Text("Открывается", "Opens"), Column::Text("Закрывается", "Closes")]))
             tbody { @for (weekday, (ru, en)) in (1..).zip(DAYS) {
                 @let day = hours.iter().find(|day| day.weekday == weekday);
                 @let words = l.t(ru, en);
@@ -187,7 +175,7 @@ fn categories(l: Language, categories: &[PriorityCategory]) -> Markup {
     let spare = PriorityCategory::default();
     html! {
         table.tight {
-            thead { tr { th { (l.t("Категория", "Category")) } th { (l.t("Насколько раньше, %", "Head start, %")) } } }
+            (columns(l, &[Column::Text("Категория", "Category"), Column::Text("Насколько раньше, %", "Head start, %")]))
             tbody { @for category in categories.iter().chain(std::iter::repeat_n(&spare, BLANK_ROWS)) {
                 tr {
                     td { (cell("category", &category.code, l.t("Категория", "Category"))) }
@@ -210,7 +198,7 @@ fn groups(
     let step = |code: &str| booking.services.iter().find(|slots| slots.service == code);
     html! {
         table.tight {
-            thead { tr { th { (l.t("Буква", "Letter")) } th { (l.t("Название", "Name")) } } }
+            (columns(l, &[Column::Text("Буква", "Letter"), Column::Text("Название", "Name")]))
             tbody { @for group in settings.groups.iter().chain(std::iter::repeat_n(&spare, BLANK_ROWS)) {
                 tr { td { (cell("letter", &group.letter, l.t("Буква группы", "Letter of the group"))) } td { (cell("name", &group.name, l.t("Название группы", "Name of the group"))) } }
             } }
@@ -219,7 +207,10 @@ fn groups(
         p { small { (l.t("Пустая буква — как в каталоге, пустой шаг — общий", "No letter: that of the catalogue; no step: the common one")) } }
         (filter_box(l, "#services"))
         table {
-            thead { tr { th { (l.t("Услуга", "Service")) } th { (l.t("В каталоге", "Catalogue")) } th { (l.t("Буква здесь", "Letter here")) } th { (l.t("Шаг записи, мин", "Step of booking, min")) } } }
+            (columns(l, &[
+                Column::Text("Услуга", "Service"), Column::Text("В каталоге", "Catalogue"), Column::Text("Буква здесь", "Letter here"),
+                Column::Text("Шаг записи, мин", "Step of booking, min"),
+            ]))
             tbody #services { @for service in services {
                 @let name = names::clipped(names::title(service, l == Language::English), names::TITLE_MAX);
                 tr {
@@ -236,7 +227,7 @@ fn groups(
 /// A parser for the submitted form that collects all validation errors.
 struct FormParser<'a> {
     l: Language,
-    fields: &'a Fields,
+    fields: &'a Posted,
     invalid: PageError,
 }
 
@@ -275,7 +266,7 @@ impl FormParser<'_> {
                 }
             }
         }
-        if hours.is_empty() != fields.has("always") {
+        if hours.is_empty() != fields.is_set("always") {
             let label =
                 l.t("Либо часы по дням, либо «Круглосуточно»", "Either hours by day, or “Always open”");
             self.invalid("hours", label.to_owned());
@@ -388,7 +379,7 @@ impl FormParser<'_> {
 }
 
 /// Returns `settings` with the form's values applied, or an error that lists all invalid fields.
-pub fn parse(l: Language, fields: &Fields, mut settings: QueueSettings) -> PageResult<QueueSettings> {
+pub fn parse(l: Language, fields: &Posted, mut settings: QueueSettings) -> PageResult<QueueSettings> {
     let invalid = PageError::new(
         l,
         l.t("Ничего не сохранено: поправьте отмеченное", "Nothing was saved: mend what is marked"),
@@ -404,12 +395,12 @@ pub fn parse(l: Language, fields: &Fields, mut settings: QueueSettings) -> PageR
     settings.special_days = parse.special_days(settings.special_days.as_ref());
     settings.categories = parse.categories();
     settings.groups = parse.groups(&settings.groups);
-    settings.auto_call = Some(fields.has("auto_call"));
-    settings.rating_needs_code = Some(fields.has("rating_needs_code"));
+    settings.auto_call = Some(fields.is_set("auto_call"));
+    settings.rating_needs_code = Some(fields.is_set("rating_needs_code"));
     let booking = settings.booking.get_or_insert_default();
-    booking.enabled = Some(fields.has("booking.enabled"));
-    booking.late_joins_queue = Some(fields.has("booking.late_joins_queue"));
-    booking.by_windows = Some(fields.has("booking.by_windows"));
+    booking.enabled = Some(fields.is_set("booking.enabled"));
+    booking.late_joins_queue = Some(fields.is_set("booking.late_joins_queue"));
+    booking.by_windows = Some(fields.is_set("booking.by_windows"));
     let breaks = fields.get("settings.booking.breaks").lines().map(str::trim);
     booking.breaks = breaks.filter(|line| !line.is_empty()).map(str::to_owned).collect();
     booking.services = parse.slots(&booking.services);

@@ -1,19 +1,8 @@
 //! The scanner of a window: listing it, and checking that it answers.
 
-use super::{Admin, fields::Fields, offices, redirect_done};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::post,
-    screens::{scanner::words, url_with},
-    server::App,
-    ui::parts::{Field, field, note, request},
-};
-use axum::{Form, Router};
-use maud::{Markup, html};
-use okno_client::v1;
+use super::{offices, redirect_done};
+use crate::{prelude::*, screens::scanner::words};
 use okno_escl::{Patience, Problem, Scanner, Source};
-use std::sync::Arc;
 
 /// The feature level that adds the scanners of windows.
 const SCANNERS_LEVEL: u32 = 9;
@@ -21,12 +10,12 @@ const SAVE: &str = "/admin/offices/window/scanner";
 /// The path is below `/files/`, where the service worker waits longer before it asks another node.
 const CHECK: &str = "/files/scanner-check";
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route(SAVE, post(save)).route(CHECK, post(check))
+pub fn routes() -> Pages {
+    Pages::new().route(SAVE, ADMINS, post(save)).route(CHECK, ADMINS, post(check))
 }
 
 /// Renders the scanner's part of an existing window's page.
-pub fn panel(admin: &Admin, window: &v1::Window) -> Markup {
+pub fn panel(admin: &SignedIn, window: &v1::Window) -> Markup {
     let (l, scanner) = (admin.l, window.scanner.clone().unwrap_or_default());
     let dpi = if scanner.dpi == 0 { String::new() } else { scanner.dpi.to_string() };
     let place = html! {
@@ -55,13 +44,13 @@ pub fn panel(admin: &Admin, window: &v1::Window) -> Markup {
 }
 
 /// Reads the window that a form names, with the directory's version.
-async fn window(admin: &Admin, fields: &Fields) -> PageResult<(v1::Window, u64)> {
+async fn window(admin: &SignedIn, fields: &Posted) -> PageResult<(v1::Window, u64)> {
     let (_, windows, version) = offices::read_versioned(admin, fields.get("office")).await?;
     let found = windows.into_iter().find(|window| window.number == fields.get("number"));
     Ok((found.ok_or_else(|| PageError::not_found(admin.l))?, version))
 }
 
-async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+async fn save(admin: SignedIn, fields: Posted) -> PageResult {
     let (l, (window, version)) = (admin.l, window(&admin, &fields).await?);
     let dpi = match fields.get("window.scanner.dpi").trim_end_matches("dpi").trim() {
         "" => 0,
@@ -74,7 +63,7 @@ async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
         address: fields.get("window.scanner.address").to_owned(),
         fingerprint: fields.get("window.scanner.fingerprint").to_owned(),
         dpi,
-        grey: fields.has("grey"),
+        grey: fields.is_set("grey"),
     });
     let (office, what) =
         (window.office.clone(), format!("{} {}", l.t("сканер окна", "the scanner of window"), window.number));
@@ -84,7 +73,7 @@ async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
 }
 
 /// Asks the listed scanner for its capabilities, from the server of this page.
-async fn check(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Markup> {
+async fn check(admin: SignedIn, fields: Posted) -> PageResult<Markup> {
     let (l, (window, _)) = (admin.l, window(&admin, &fields).await?);
     let listed = window.scanner.as_ref().ok_or_else(|| PageError::not_found(l))?;
     let found = async {

@@ -1,7 +1,6 @@
 //! The page that displays a password or code once, to be printed or read aloud.
 
-use super::Admin;
-use maud::{Markup, html};
+use crate::prelude::*;
 
 pub struct Secret<'a> {
     pub title: &'a str,
@@ -16,7 +15,7 @@ pub struct Secret<'a> {
 }
 
 impl Secret<'_> {
-    pub fn page(&self, admin: &Admin) -> Markup {
+    pub fn page(&self, admin: &SignedIn) -> Markup {
         let l = admin.l;
         let groups = self.code.as_bytes().chunks(4).map(String::from_utf8_lossy);
         let content = html! {

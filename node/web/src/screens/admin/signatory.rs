@@ -1,21 +1,14 @@
 //! The panel on a person's page that records their СНИЛС (insurance number), which determines whose signing
 //! certificates count as theirs.
 
-use super::{Admin, fields::Fields, redirect_done};
-use crate::{
-    error::PageResult,
-    forms,
-    ui::parts::{Field, field, request},
-};
-use axum::Form;
-use maud::{Markup, html};
-use okno_client::v1;
+use super::redirect_done;
+use crate::prelude::*;
 
 /// Renders the panel. It is empty for roles that do not sign, and if the call fails, as it does on a node of
 /// the previous release.
-pub(super) async fn panel(admin: &Admin, person: &v1::OfficePerson) -> Markup {
+pub(super) async fn panel(admin: &SignedIn, person: &v1::OfficePerson) -> Markup {
     let l = admin.l;
-    if !["officer", "head"].contains(&person.role.as_str()) {
+    if !is_among(&person.role, CLERKS) {
         return html! {};
     }
     let query = v1::GetSignatoryRequest { read: None, person_id: person.person_id.clone() };
@@ -35,10 +28,8 @@ pub(super) async fn panel(admin: &Admin, person: &v1::OfficePerson) -> Markup {
     }
 }
 
-pub(super) async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+pub(super) async fn save(admin: SignedIn, fields: Posted) -> PageResult {
     let (person_id, snils) = (fields.get("id").to_owned(), fields.get("snils").to_owned());
-    admin
-        .call(v1::PutSignatoryRequest { meta: forms::meta(fields.get("request"), 0), person_id, snils })
-        .await?;
+    admin.call(v1::PutSignatoryRequest { meta: fields.meta(), person_id, snils }).await?;
     Ok(redirect_done("/admin/people/one", &[("id", fields.get("id"))], "saved", "СНИЛС"))
 }

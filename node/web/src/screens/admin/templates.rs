@@ -1,35 +1,19 @@
 //! Management of the templates of printed forms: their list, and an editor with a preview and the version
 //! history.
 
-use super::{Admin, Done};
+use super::Done;
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, get_post, post},
-    screens::{names, prints, url_with},
-    server::App,
-    ui::{
-        Language,
-        parts::{Field, action_form, field, request},
-        time,
-    },
+    prelude::*,
+    screens::{names, prints},
 };
-use axum::{
-    Form, Router,
-    body::Bytes,
-    extract::{Multipart, Path, Query},
-    response::{IntoResponse, Redirect, Response},
-};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
-use std::{collections::BTreeMap, sync::Arc};
+use axum::{body::Bytes, extract::Multipart};
+use std::collections::BTreeMap;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/admin/forms", get(list))
-        .route("/admin/forms/{form}", get_post(show, change))
-        .route("/admin/forms/{form}/reset", post(reset))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/admin/forms", ADMINS, get(list))
+        .route("/admin/forms/{form}", ADMINS, get_post(show, change))
+        .route("/admin/forms/{form}/reset", ADMINS, post(reset))
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -61,7 +45,7 @@ struct Search {
     q: Option<String>,
 }
 
-async fn list(admin: Admin, Query(done): Query<Done>, Query(search): Query<Search>) -> PageResult<Markup> {
+async fn list(admin: SignedIn, Query(done): Query<Done>, Query(search): Query<Search>) -> PageResult<Markup> {
     let l = admin.l;
     let all = admin.call(v1::ListFormsRequest::default()).await?.forms;
     let (services, titles) =
@@ -71,7 +55,7 @@ async fn list(admin: Admin, Query(done): Query<Done>, Query(search): Query<Searc
         h1 { (title) }
         (done.note(l))
         table #forms {
-            thead { tr { th { (l.t("Бланк", "Form")) } th { (l.t("Шаблон", "Template")) } th { (l.t("Что изменено", "What was changed")) } } }
+            (columns(l, &[Column::Text("Бланк", "Form"), Column::Text("Шаблон", "Template"), Column::Text("Что изменено", "What was changed")]))
             tbody { @for one in &all { tr {
                 th scope="row" { a href=(url(&one.form, &one.service, ("", ""))) { (one.name) @if !one.service.is_empty() { ": " (names::named(&titles, &one.service)) } } }
                 td { (current_version_label(l, one)) }
@@ -92,7 +76,7 @@ async fn list(admin: Admin, Query(done): Query<Done>, Query(search): Query<Searc
 }
 
 async fn read(
-    admin: &Admin,
+    admin: &SignedIn,
     form: &str,
     service: &str,
     version: Option<u32>,
@@ -102,12 +86,12 @@ async fn read(
         .await
 }
 
-async fn preview(admin: &Admin, form: &str, template: Bytes) -> PageResult<v1::PreviewFormResponse> {
+async fn preview(admin: &SignedIn, form: &str, template: Bytes) -> PageResult<v1::PreviewFormResponse> {
     admin.call(v1::PreviewFormRequest { form: form.to_owned(), template }).await
 }
 
 async fn show(
-    admin: Admin,
+    admin: SignedIn,
     Path(form): Path<String>,
     Query(params): Query<TemplateParams>,
 ) -> PageResult<Markup> {
@@ -119,7 +103,7 @@ async fn show(
 }
 
 async fn editor(
-    admin: &Admin,
+    admin: &SignedIn,
     found: &v1::GetFormResponse,
     seen: u32,
     note: &str,
@@ -176,7 +160,9 @@ fn versions(l: Language, summary: &v1::FormSummary, versions: &[v1::FormVersion]
         section #versions.panel {
             h2 { (l.t("Версии", "Versions")) }
             table {
-                thead { tr { th { (l.t("Версия", "Version")) } th { (l.t("Когда и кто", "When and who")) } th { (l.t("Что изменено", "What was changed")) } } }
+                (columns(l, &[
+                    Column::Text("Версия", "Version"), Column::Text("Когда и кто", "When and who"), Column::Text("Что изменено", "What was changed"),
+                ]))
                 tbody {
                     @for one in versions.iter().rev() { tr {
                         th scope="row" { @if one.reset { (one.number) } @else {
@@ -199,7 +185,7 @@ fn saved(what: &str) -> Response {
     Redirect::to(&url_with("/admin/forms", &[("done", "saved"), ("what", what)])).into_response()
 }
 
-async fn change(admin: Admin, Path(form): Path<String>, mut parts: Multipart) -> PageResult {
+async fn change(admin: SignedIn, Path(form): Path<String>, mut parts: Multipart) -> PageResult {
     let l = admin.l;
     let read_failed = |_| {
         PageError::new(
@@ -228,7 +214,7 @@ async fn change(admin: Admin, Path(form): Path<String>, mut parts: Multipart) ->
     Ok(saved(&found.form.unwrap_or_default().name))
 }
 
-async fn reset(admin: Admin, Path(form): Path<String>, Form(params): Form<TemplateParams>) -> PageResult {
+async fn reset(admin: SignedIn, Path(form): Path<String>, Form(params): Form<TemplateParams>) -> PageResult {
     let name = read(&admin, &form, &params.service, None).await?.form.unwrap_or_default().name;
     admin
         .call(v1::ResetFormRequest { meta: forms::meta(&params.request, 0), form, service: params.service })

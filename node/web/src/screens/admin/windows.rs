@@ -1,42 +1,26 @@
 //! Management of an office's service windows: the tickets that each one serves, and its workstation.
 
 use super::{
-    Admin, check_unchanged, devices,
-    fields::{Fields, letter},
-    offices, queue, record_digest, redirect_done, scanner,
+    check_unchanged, devices, fields::letter, offices, queue, record_digest, redirect_done, scanner,
 };
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get_post, post},
-    screens::{lists::every, names, url_with},
-    server::App,
-    ui::{
-        Language, labels,
-        parts::{Field, empty_message, field, note, request},
-    },
-};
-use axum::{Form, Router, extract::Query};
-use maud::{Markup, html};
+use crate::{prelude::*, screens::names};
 use okno_client::{
     letters,
-    v1::{self, AccountKind, DeskState, TicketState},
+    v1::{AccountKind, DeskState, TicketState},
 };
-use serde::Deserialize;
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/admin/offices/window", get_post(one, save))
-        .route("/admin/offices/window/remove", post(remove))
+pub fn routes() -> Pages {
+    Pages::new().route("/admin/offices/window", ADMINS, get_post(one, save)).route(
+        "/admin/offices/window/remove",
+        ADMINS,
+        post(remove),
+    )
 }
 
 /// Renders the table of an office's windows with their current state.
 pub async fn table(
-    admin: &Admin,
+    admin: &SignedIn,
     office: &v1::Office,
     windows: &[v1::Window],
     accounts: &[v1::Account],
@@ -57,7 +41,10 @@ pub async fn table(
         @if windows.is_empty() { (empty_message(l.t("Окон пока нет", "There are no windows yet"))) }
         @else {
             table #windows {
-                thead { tr { th { (l.t("Окно", "Window")) } th { (l.t("Сейчас", "Now")) } th { (l.t("Группы талонов", "Ticket groups")) } th { (l.t("Компьютер", "Computer")) } th { span.unseen { (l.t("Действия", "Actions")) } } } }
+                (columns(l, &[
+                    Column::Text("Окно", "Window"), Column::Text("Сейчас", "Now"), Column::Text("Группы талонов", "Ticket groups"),
+                    Column::Text("Компьютер", "Computer"), Column::Actions,
+                ]))
                 tbody { @for window in windows {
                     tr {
                         th scope="row" { a href=(edit(&window.number)) { (window.number) } }
@@ -82,7 +69,7 @@ struct WindowQuery {
 }
 
 /// Fetches the two sources of ticket prefixes: the office's own groups and the catalogue's services.
-async fn tickets(admin: &Admin, office: &str) -> PageResult<(Vec<v1::ServiceGroup>, Vec<v1::Service>)> {
+async fn tickets(admin: &SignedIn, office: &str) -> PageResult<(Vec<v1::ServiceGroup>, Vec<v1::Service>)> {
     let settings = v1::GetQueueSettingsRequest { office: office.to_owned(), ..Default::default() };
     let groups = admin.call(settings).await?.settings.unwrap_or_default().groups;
     let all = names::services(&admin.visit).await?;
@@ -129,7 +116,7 @@ fn prefix_labels(l: Language, letters: letters::Letters<'_>) -> BTreeMap<String,
     letters.into_iter().map(|(letter, of)| (letter.to_owned(), names(of))).collect()
 }
 
-async fn one(admin: Admin, Query(query): Query<WindowQuery>) -> PageResult<Markup> {
+async fn one(admin: SignedIn, Query(query): Query<WindowQuery>) -> PageResult<Markup> {
     let l = admin.l;
     let (office, windows) = offices::read(&admin, &query.office).await?;
     let adding = query.number.is_empty();
@@ -183,7 +170,7 @@ async fn one(admin: Admin, Query(query): Query<WindowQuery>) -> PageResult<Marku
     Ok(admin.page(&title, content))
 }
 
-async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+async fn save(admin: SignedIn, fields: Posted) -> PageResult {
     let l = admin.l;
     let text = |name: &str| fields.get(name).to_owned();
     // Convert a new window's letters to Cyrillic, because the number is announced in Russian. An existing
@@ -191,7 +178,7 @@ async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
     let number = text("window.number");
     let mut wanted = v1::Window {
         office: text("window.office"),
-        number: if fields.has("seen") { number } else { letter(&number) },
+        number: if fields.is_set("seen") { number } else { letter(&number) },
         ticket_groups: fields.all("window.ticket_groups").map(str::to_owned).collect(),
         workstation: text("window.workstation"),
         scanner: None,
@@ -201,7 +188,7 @@ async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
     // The scanner has a form of its own.
     wanted.scanner = existing.and_then(|now| now.scanner.clone());
     match existing {
-        Some(now) if !fields.has("seen") && *now != wanted => {
+        Some(now) if !fields.is_set("seen") && *now != wanted => {
             let message = l.t("Такое окно уже есть", "There is such a window already");
             return Err(PageError::new(l, message).with_field("window.number", message));
         }
@@ -219,7 +206,7 @@ async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
 }
 
 /// Fetches the office's tickets whose visitors are still present: waiting, postponed, called or being served.
-pub async fn active_tickets(admin: &Admin, office: &str) -> PageResult<Vec<v1::Ticket>> {
+pub async fn active_tickets(admin: &SignedIn, office: &str) -> PageResult<Vec<v1::Ticket>> {
     let states = || {
         [TicketState::Waiting, TicketState::PutOff, TicketState::Called, TicketState::InService]
             .map(i32::from)
@@ -228,10 +215,10 @@ pub async fn active_tickets(admin: &Admin, office: &str) -> PageResult<Vec<v1::T
     Ok(every!(admin.call, ListTicketsRequest { office: office.to_owned(), states: states() }, tickets))
 }
 
-async fn remove(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+async fn remove(admin: SignedIn, fields: Posted) -> PageResult {
     let l = admin.l;
     let (office, number) = (fields.get("window.office").to_owned(), fields.get("window.number").to_owned());
-    if !fields.has("sure") {
+    if !fields.is_set("sure") {
         let (_, windows) = offices::read(&admin, &office).await?;
         let serves = |window: &v1::Window, group: &String| {
             window.ticket_groups.is_empty() || window.ticket_groups.contains(group)
@@ -262,7 +249,7 @@ async fn remove(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
             ));
         }
     }
-    if !fields.has("sure") {
+    if !fields.is_set("sure") {
         let without = v1::ListBookingsRequest { without_window: number.clone(), ..Default::default() };
         let days = queue::affected_bookings(&admin, &office, without).await?;
         if !days.is_empty() {
@@ -278,7 +265,7 @@ async fn remove(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
             ));
         }
     }
-    let meta = forms::meta(fields.get("request"), 0);
+    let meta = fields.meta();
     admin.put(v1::RemoveWindowRequest { meta, office: office.clone(), number: number.clone() }).await?;
     let message = format!("{} {number}", l.t("окно", "window"));
     Ok(redirect_done("/admin/offices/one", &[("code", &office)], "removed", &message))

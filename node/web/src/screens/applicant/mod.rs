@@ -12,36 +12,21 @@ mod wording;
 
 pub(super) use visits::hindrance_text;
 
-use crate::{
-    error::{PageError, PageResult},
-    routing::get_post,
-    server::App,
-    ui::{
-        Language,
-        parts::{Field, field},
-        site,
-    },
-    visit::Visit,
-};
-use axum::{Form, Router, response::IntoResponse};
+use crate::{prelude::*, ui::site};
 use http::StatusCode;
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
-use std::sync::Arc;
 
 /// The number of digits in a case number, followed by the number in a receipt's code.
 const NUMBER_DIGITS: usize = 11;
 pub(super) const CODE_DIGITS: usize = 6;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/status", get_post(begin, show))
-        .route("/status/times", get_post(begin, super::booking::for_case))
-        .route("/status/book", get_post(begin, visits::book))
-        .route("/status/cancel", get_post(begin, visits::cancel))
-        .route("/status/code", get_post(begin, result::send_code))
-        .route("/status/result", get_post(begin, result::download))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/status", ANYONE, get_post(begin, show))
+        .route("/status/times", ANYONE, get_post(begin, super::booking::for_case))
+        .route("/status/book", ANYONE, get_post(begin, visits::book))
+        .route("/status/cancel", ANYONE, get_post(begin, visits::cancel))
+        .route("/status/code", ANYONE, get_post(begin, result::send_code))
+        .route("/status/result", ANYONE, get_post(begin, result::download))
 }
 
 /// The fields of all forms on these pages. Every form includes the receipt's number and code.
@@ -160,7 +145,7 @@ pub(super) fn check_digits(l: Language, number: &str, code: &str) -> PageResult<
 
 /// Adds an explanation and an alternative to the error for too many attempts.
 fn explain_lockout(mut error: PageError) -> PageError {
-    if error.is("TRIES_EXHAUSTED") {
+    if error.is(reason::TRIES_EXHAUSTED) {
         let more = error.l.t(
             " Так мы бережём ваше дело от чужих глаз. Ответ можно узнать и в офисе, с паспортом.",
             " This keeps your case from strangers. You can also ask at the office, with your passport.",

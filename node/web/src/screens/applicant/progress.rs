@@ -5,13 +5,11 @@ use super::{
     wording::{self, StatusText},
 };
 use crate::{
-    error::PageResult,
+    prelude::*,
     service_search::icon,
-    ui::{Language, hours, labels, parts::note, site::telephone, time},
-    visit::Visit,
+    ui::{hours, site::telephone},
 };
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState};
+use okno_client::v1::CaseState;
 
 /// Renders the status page of a case. `done` is a success message for the action just performed, or empty.
 pub(super) async fn show(visit: &Visit, asked: &ReceiptForm, done: &str) -> PageResult<Markup> {

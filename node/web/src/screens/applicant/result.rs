@@ -1,19 +1,8 @@
 //! Downloading a signed result from a case's status page.
 
 use super::{ReceiptForm, explain_lockout, frame};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    ui::{
-        Language,
-        parts::{Field, field, request},
-    },
-    visit::Visit,
-};
-use axum::{Form, response::IntoResponse};
+use crate::prelude::*;
 use http::{StatusCode, header};
-use maud::{Markup, html};
-use okno_client::v1;
 
 /// Renders the form that asks for a code.
 pub fn offer(l: Language, asked: &ReceiptForm) -> Markup {
@@ -43,7 +32,7 @@ fn page(l: Language, asked: &ReceiptForm, refusal: Option<PageError>) -> PageRes
     let content = html! {
         h1 { (title) }
         @if let Some(refusal) = &refusal { (refusal.message()) }
-        @if refusal.as_ref().is_none_or(|error| error.is("PHONE_CODE_WRONG")) {
+        @if refusal.as_ref().is_none_or(|error| error.is(reason::PHONE_CODE_WRONG)) {
             // With a target, the browser itself submits the form and saves the response.
             form #result.panel method="post" action="/status/result" target="_self" {
                 (asked.fields()) input type="hidden" name="phone" value=(asked.phone);

@@ -2,18 +2,10 @@
 
 use super::{ReceiptForm, explain_lockout, progress};
 use crate::{
-    error::PageResult,
-    forms,
+    prelude::*,
     screens::booking::{address, moment},
-    ui::{
-        Language,
-        parts::{note, request},
-    },
-    visit::Visit,
 };
-use axum::Form;
-use maud::{Markup, html};
-use okno_client::v1::{self, BookingHindrance, CaseState};
+use okno_client::v1::{BookingHindrance, CaseState};
 
 /// Renders the applicant's booked visits, or a button to book one.
 pub fn booked(l: Language, asked: &ReceiptForm, progress: &v1::GetProgressResponse) -> Markup {
@@ -82,7 +74,7 @@ pub async fn book(visit: Visit, Form(form): Form<ReceiptForm>) -> PageResult<Mar
     let done = match visit.call(request).await {
         Ok(_) => visit.l.t("Время за вами", "The time is yours"),
         // The form may have been submitted twice. The status page shows which visit is booked.
-        Err(error) if error.is("VISIT_BOOKED") => "",
+        Err(error) if error.is(reason::VISIT_BOOKED) => "",
         Err(error) => return Err(explain_lockout(error)),
     };
     progress::show(&visit, &form, done).await

@@ -1,8 +1,7 @@
 //! The plain words in which an applicant reads a case's state and history.
 
-use crate::ui::{Language, labels};
-use okno_client::v1::PaperHolder;
-use okno_client::v1::{self, CaseOutcome, CaseState, Route};
+use crate::prelude::*;
+use okno_client::v1::{CaseOutcome, CaseState, PaperHolder, Route};
 
 /// The plain-language description of a case's state, written for a reader with no knowledge of the process.
 pub struct StatusText {

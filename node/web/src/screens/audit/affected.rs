@@ -4,22 +4,11 @@ use super::{
     DOWNLOAD, PAGE, case_label, case_links, csv_file, enter, frame, period, period_fields, principal_field,
     result_or_refusal, warnings,
 };
-use crate::{
-    error::PageResult,
-    screens::{
-        registers::{FormPairs, next_page_link},
-        url_with,
-    },
-    ui::{Language, parts::empty_message, time},
-    visit::SignedIn,
-};
-use axum::{extract::Query, response::Response};
-use maud::{Markup, html};
-use okno_client::v1;
+use crate::{prelude::*, screens::registers::next_page_link};
 use okno_tables::write::Csv;
 
-fn request(l: Language, form: &FormPairs, offset: i32) -> PageResult<v1::ListAffectedPeopleRequest> {
-    let (principal, page_token) = (form.get("principal"), form.get("page"));
+fn request(l: Language, form: &Posted, offset: i32) -> PageResult<v1::ListAffectedPeopleRequest> {
+    let (principal, page_token) = (form.text("principal"), form.text("page"));
     Ok(v1::ListAffectedPeopleRequest {
         principal,
         period: period(l, form, offset)?,
@@ -44,7 +33,7 @@ fn headings(l: Language) -> impl Iterator<Item = &'static str> {
     .split(';')
 }
 
-pub(super) async fn show(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let found = match query.get("principal").trim() {
         "" => empty_message(l.t(
@@ -62,10 +51,10 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<FormPairs>) -> Pa
     Ok(frame(&signed, "/audit/affected", content))
 }
 
-async fn found(signed: &SignedIn, query: &FormPairs, offset: i32) -> PageResult<Markup> {
+async fn found(signed: &SignedIn, query: &Posted, offset: i32) -> PageResult<Markup> {
     let l = signed.l;
     let found = signed.call(request(l, query, offset)?).await?;
-    let (principal, from, to) = (query.get("principal"), query.get("from"), query.get("to"));
+    let (principal, from, to) = (query.text("principal"), query.text("from"), query.text("to"));
     let same = [("principal", principal.as_str()), ("from", from.as_str()), ("to", to.as_str())];
     Ok(html! {
         (warnings(l, &found.warnings))
@@ -86,7 +75,7 @@ async fn found(signed: &SignedIn, query: &FormPairs, offset: i32) -> PageResult<
     })
 }
 
-pub(super) async fn download(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Response> {
+pub(super) async fn download(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Response> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let mut request = v1::ListAffectedPeopleRequest { page_size: DOWNLOAD.0, ..request(l, &query, offset)? };
     let (mut rows, mut warnings) = (vec![Csv::Sheet.row(headings(l))], Vec::new());

@@ -1,13 +1,7 @@
 //! Shows whether the serving node's copy of the audit trail is complete.
 
 use super::{enter, frame};
-use crate::{
-    error::PageResult,
-    ui::{parts::note, time},
-    visit::SignedIn,
-};
-use maud::{Markup, html};
-use okno_client::v1;
+use crate::prelude::*;
 
 pub(super) async fn show(signed: SignedIn) -> PageResult<Markup> {
     let (l, offset) = (signed.l, enter(&signed).await?);
@@ -23,11 +17,10 @@ pub(super) async fn show(signed: SignedIn) -> PageResult<Markup> {
     let content = html! {
         (note(l, sound, verdict))
         table #logs {
-            thead { tr {
-                th { (l.t("Узел", "Node")) } th { (l.t("Первая запись", "First record")) } th { (l.t("Последняя запись", "Last record")) }
-                th.number { (l.t("Последний номер", "Last number")) } th.number { (l.t("Заверено до номера", "Committed up to")) }
-                th { (l.t("Нарушения", "Problems")) }
-            } }
+            (columns(l, &[
+                Column::Text("Узел", "Node"), Column::Text("Первая запись", "First record"), Column::Text("Последняя запись", "Last record"),
+                Column::Number("Последний номер", "Last number"), Column::Number("Заверено до номера", "Committed up to"), Column::Text("Нарушения", "Problems"),
+            ]))
             tbody { @for log in &found.logs { tr {
                 th scope="row" { (log.node) }
                 td { (time::moment(log.first_at.as_ref(), offset)) } td { (time::moment(log.last_at.as_ref(), offset)) }

@@ -6,31 +6,11 @@ mod records;
 mod rights;
 mod unusual;
 
-use super::{registers::FormPairs, url_with};
-use crate::{
-    error::{PageError, PageResult},
-    routing::{get, get_post, post},
-    server::App,
-    ui::{
-        Language, labels, page,
-        parts::{Field, field, note},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Router,
-    response::{IntoResponse, Response},
-};
+use crate::prelude::*;
 use http::header;
 use jiff::{civil::Date, tz::Offset};
-use maud::{Markup, html};
-use okno_client::v1;
 use okno_tables::write::Csv;
-use std::sync::Arc;
 
-/// The roles that may read the audit trail.
-pub const READERS: &[&str] = &["security", "auditor"];
 /// The number of rows on a page.
 const PAGE: u32 = 20;
 /// The page size with which a download is read, and the maximum number of its pages.
@@ -47,22 +27,21 @@ const TABS: [(&str, &str, &str); 6] = [
     ("/audit/check", "Целостность журнала", "Integrity"),
 ];
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/audit", get_post(records::show, records::search))
-        .route("/audit/records.csv", post(records::download))
-        .route("/audit/affected", get(affected::show))
-        .route("/audit/affected.csv", get(affected::download))
-        .route("/audit/unusual", get(unusual::show))
-        .route("/audit/unused", get(rights::unused))
-        .route("/audit/rights", get(rights::all))
-        .route("/audit/rights.csv", get(rights::download))
-        .route("/audit/check", get(check::show))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/audit", AUDITORS, get_post(records::show, records::search))
+        .route("/audit/records.csv", AUDITORS, post(records::download))
+        .route("/audit/affected", AUDITORS, get(affected::show))
+        .route("/audit/affected.csv", AUDITORS, get(affected::download))
+        .route("/audit/unusual", AUDITORS, get(unusual::show))
+        .route("/audit/unused", AUDITORS, get(rights::unused))
+        .route("/audit/rights", AUDITORS, get(rights::all))
+        .route("/audit/rights.csv", AUDITORS, get(rights::download))
+        .route("/audit/check", AUDITORS, get(check::show))
 }
 
 /// Checks the role, and returns the UTC offset in minutes of the person's first office, or else of the region's.
 async fn enter(signed: &SignedIn) -> PageResult<i32> {
-    signed.require_role(READERS)?;
     if let Some(office) = signed.me.works_in.first() {
         return Ok(office.utc_offset_minutes);
     }
@@ -85,7 +64,7 @@ fn frame(signed: &SignedIn, path: &str, content: Markup) -> Markup {
 }
 
 /// Reads the days in the fields `from` and `to`. Both are included, and an empty one leaves that side open.
-fn period(l: Language, form: &FormPairs, offset_minutes: i32) -> PageResult<Option<v1::AuditPeriod>> {
+fn period(l: Language, form: &Posted, offset_minutes: i32) -> PageResult<Option<v1::AuditPeriod>> {
     let midnight = |day: Date| {
         let at = Offset::from_seconds(offset_minutes * 60).ok()?.to_timestamp(day.at(0, 0, 0, 0)).ok()?;
         Some(prost_types::Timestamp { seconds: at.as_second(), nanos: 0 })
@@ -101,7 +80,7 @@ fn period(l: Language, form: &FormPairs, offset_minutes: i32) -> PageResult<Opti
 }
 
 /// Reads the number in the field `name`, which is `default` if the field is empty.
-fn whole_number(l: Language, form: &FormPairs, name: &str, default: u32) -> PageResult<u32> {
+fn whole_number(l: Language, form: &Posted, name: &str, default: u32) -> PageResult<u32> {
     match form.get(name).trim() {
         "" => Ok(default),
         text => text.parse().map_err(|_| {
@@ -112,16 +91,16 @@ fn whole_number(l: Language, form: &FormPairs, name: &str, default: u32) -> Page
 }
 
 /// Renders the text field `name` with the value that `form` has for it.
-fn input(form: &FormPairs, name: &str, label: &str, hint: &str) -> Markup {
-    field(Field { name, label, hint, value: &form.get(name), ..Field::default() })
+fn input(form: &Posted, name: &str, label: &str, hint: &str) -> Markup {
+    field(Field { name, label, hint, value: form.get(name), ..Field::default() })
 }
 
-fn principal_field(l: Language, form: &FormPairs) -> Markup {
+fn principal_field(l: Language, form: &Posted) -> Markup {
     let hint = l.t("Фамилия, имя для входа или portal/region", "A last name, a login or portal/region");
     input(form, "principal", l.t("Сотрудник или система", "Employee or system"), hint)
 }
 
-fn period_fields(l: Language, form: &FormPairs) -> Markup {
+fn period_fields(l: Language, form: &Posted) -> Markup {
     html! {
         (input(form, "from", l.t("С даты", "From"), l.t("ДД.ММ.ГГГГ", "DD.MM.YYYY")))
         (input(form, "to", l.t("По дату", "To"), l.t("включительно", "inclusive")))

@@ -5,19 +5,7 @@ use super::{
     CASES_SHOWN, DOWNLOAD, PAGE, caller, caller_link, case_label, case_links, csv_file, enter, frame, input,
     period, period_fields, principal_field, result_or_refusal, warnings,
 };
-use crate::{
-    error::{PageError, PageResult},
-    screens::{registers::FormPairs, url_with},
-    ui::{
-        Language,
-        parts::{choice, empty_message},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{Form, extract::Query, response::Response};
-use maud::{Markup, html};
-use okno_client::v1;
+use crate::prelude::*;
 use okno_tables::write::Csv;
 
 const FIELDS: [&str; 6] = ["case", "person", "principal", "action", "from", "to"];
@@ -32,15 +20,15 @@ const ACTIONS: [(&str, &str, &str); 8] = [
     ("settings_changed", "Изменение настроек", "Changes of settings"),
 ];
 
-fn request(l: Language, form: &FormPairs, offset: i32) -> PageResult<v1::ListAuditRecordsRequest> {
+fn request(l: Language, form: &Posted, offset: i32) -> PageResult<v1::ListAuditRecordsRequest> {
     Ok(v1::ListAuditRecordsRequest {
-        case: form.get("case"),
-        person: form.get("person"),
-        principal: form.get("principal"),
+        case: form.text("case"),
+        person: form.text("person"),
+        principal: form.text("principal"),
         actions: form.get("action").split_terminator(',').map(str::to_owned).collect(),
         period: period(l, form, offset)?,
         page_size: PAGE,
-        page_token: form.get("page"),
+        page_token: form.text("page"),
     })
 }
 
@@ -58,14 +46,14 @@ fn moment(record: &v1::AuditRecord, offset: i32) -> String {
         .unwrap_or_default()
 }
 
-pub(super) async fn show(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     if query.has("person") {
         return Err(PageError::not_found(signed.l));
     }
-    search(signed, Form(query)).await
+    search(signed, query).await
 }
 
-pub(super) async fn search(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Markup> {
+pub(super) async fn search(signed: SignedIn, form: Posted) -> PageResult<Markup> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let found = result_or_refusal(l, found(&signed, &form, offset).await)?;
     let actions = ACTIONS.iter().map(|(value, russian, english)| (*value, l.t(russian, english)));
@@ -75,7 +63,7 @@ pub(super) async fn search(signed: SignedIn, Form(form): Form<FormPairs>) -> Pag
             (input(&form, "case", l.t("Номер дела", "Case number"), ""))
             (input(&form, "person", l.t("Заявитель", "Applicant"), person_hint))
             (principal_field(l, &form))
-            (choice("action", l.t("Действия", "Actions"), &form.get("action"), actions))
+            (choice("action", l.t("Действия", "Actions"), form.get("action"), actions))
             (period_fields(l, &form))
             button { (l.t("Найти", "Find")) }
         }
@@ -84,20 +72,20 @@ pub(super) async fn search(signed: SignedIn, Form(form): Form<FormPairs>) -> Pag
     Ok(frame(&signed, "/audit", content))
 }
 
-async fn found(signed: &SignedIn, form: &FormPairs, offset: i32) -> PageResult<Markup> {
+async fn found(signed: &SignedIn, form: &Posted, offset: i32) -> PageResult<Markup> {
     let l = signed.l;
     let found = signed.call(request(l, form, offset)?).await?;
-    let same = html! { @for name in FIELDS { input type="hidden" name=(name) value=(form.get(name)); } };
-    let (principal, from, to) = (form.get("principal"), form.get("from"), form.get("to"));
+    let same = html! { @for name in FIELDS { input type="hidden" name=(name) value=(form.text(name)); } };
+    let (principal, from, to) = (form.text("principal"), form.text("from"), form.text("to"));
     let affected = url_with("/audit/affected", &[("principal", &principal), ("from", &from), ("to", &to)]);
     Ok(html! {
         (warnings(l, &found.warnings))
         @if found.records.is_empty() { (empty_message(l.t("Таких записей нет.", "There are no such records."))) } @else {
             table #records {
-                thead { tr {
-                    th { (l.t("Когда", "When")) } th { (l.t("Кто", "Who")) } th { (l.t("Что", "What")) }
-                    th { (l.t("Дела", "Cases")) } th { (l.t("Откуда", "From")) }
-                } }
+                (columns(l, &[
+                    Column::Text("Когда", "When"), Column::Text("Кто", "Who"), Column::Text("Что", "What"),
+                    Column::Text("Дела", "Cases"), Column::Text("Откуда", "From"),
+                ]))
                 tbody { @for one in &found.records { tr {
                     td { (moment(one, offset)) }
                     td { (caller_link(l, &one.principal, &one.principal_name)) }
@@ -118,7 +106,7 @@ async fn found(signed: &SignedIn, form: &FormPairs, offset: i32) -> PageResult<M
     })
 }
 
-pub(super) async fn download(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Response> {
+pub(super) async fn download(signed: SignedIn, form: Posted) -> PageResult<Response> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let mut request = v1::ListAuditRecordsRequest { page_size: DOWNLOAD.0, ..request(l, &form, offset)? };
     let head = l.t(

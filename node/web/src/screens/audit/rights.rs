@@ -2,22 +2,9 @@
 
 use super::{PAGE, caller, caller_link, csv_file, enter, frame, input, result_or_refusal, whole_number};
 use crate::{
-    error::PageResult,
-    screens::{
-        admin::grants::reach,
-        lists::every,
-        registers::{FormPairs, next_page_link},
-    },
-    ui::{
-        Language, labels,
-        parts::{empty_message, note},
-        time,
-    },
-    visit::SignedIn,
+    prelude::*,
+    screens::{admin::grants::reach, registers::next_page_link},
 };
-use axum::{extract::Query, response::Response};
-use maud::{Markup, html};
-use okno_client::v1;
 use okno_tables::write::Csv;
 
 /// The number of days after which an account counts as unused, unless another is typed.
@@ -57,7 +44,7 @@ fn cells(l: Language, holder: &v1::HolderRights, offset: i32) -> [String; 4] {
 async fn table(
     signed: &SignedIn,
     path: &str,
-    query: &FormPairs,
+    query: &Posted,
     unused_days: u32,
     offset: i32,
 ) -> PageResult<Markup> {
@@ -67,7 +54,7 @@ async fn table(
             read: None,
             unused_days,
             page_size: PAGE * 2,
-            page_token: query.get("page"),
+            page_token: query.text("page"),
         })
         .await?;
     let legacy = l.t(
@@ -90,12 +77,12 @@ async fn table(
     })
 }
 
-pub(super) async fn all(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+pub(super) async fn all(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let offset = enter(&signed).await?;
     Ok(frame(&signed, "/audit/rights", table(&signed, "/audit/rights", &query, 0, offset).await?))
 }
 
-pub(super) async fn unused(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+pub(super) async fn unused(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let found = match whole_number(l, &query, "days", UNUSED_DAYS) {
         Ok(days) => table(&signed, "/audit/unused", &query, days.max(1), offset).await,
@@ -111,7 +98,7 @@ pub(super) async fn unused(signed: SignedIn, Query(query): Query<FormPairs>) -> 
     Ok(frame(&signed, "/audit/unused", content))
 }
 
-pub(super) async fn download(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Response> {
+pub(super) async fn download(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Response> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let days = whole_number(l, &query, "days", 0)?;
     let holders: Vec<v1::HolderRights> =

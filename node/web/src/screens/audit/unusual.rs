@@ -4,20 +4,9 @@ use super::{
     CASES_SHOWN, PAGE, caller, case_links, enter, frame, input, period, period_fields, result_or_refusal,
     warnings, whole_number,
 };
-use crate::{
-    error::PageResult,
-    screens::{
-        registers::{FormPairs, next_page_link},
-        url_with,
-    },
-    ui::{parts::empty_message, time},
-    visit::SignedIn,
-};
-use axum::extract::Query;
-use maud::{Markup, html};
-use okno_client::v1;
+use crate::{prelude::*, screens::registers::next_page_link};
 
-pub(super) async fn show(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let found = result_or_refusal(l, found(&signed, &query, offset).await)?;
     let content = html! {
@@ -32,7 +21,7 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<FormPairs>) -> Pa
     Ok(frame(&signed, "/audit/unusual", content))
 }
 
-async fn found(signed: &SignedIn, query: &FormPairs, offset: i32) -> PageResult<Markup> {
+async fn found(signed: &SignedIn, query: &Posted, offset: i32) -> PageResult<Markup> {
     let l = signed.l;
     let cases_without_ticket = whole_number(l, query, "cases", 0)?;
     let found = signed
@@ -40,15 +29,15 @@ async fn found(signed: &SignedIn, query: &FormPairs, offset: i32) -> PageResult<
         .await?;
     let (start, size) = (query.number::<usize>("page").min(found.findings.len()), PAGE as usize);
     let next = if start + size < found.findings.len() { (start + size).to_string() } else { String::new() };
-    let (from, to, cases) = (query.get("from"), query.get("to"), query.get("cases"));
+    let (from, to, cases) = (query.text("from"), query.text("to"), query.text("cases"));
     Ok(html! {
         (warnings(l, &found.warnings))
         @if found.findings.is_empty() { (empty_message(l.t("Ничего необычного не найдено.", "Nothing unusual was found."))) } @else {
             table #unusual {
-                thead { tr {
-                    th { (l.t("День", "Day")) } th { (l.t("Кто", "Who")) } th { (l.t("Что", "What")) }
-                    th.number { (l.t("Сколько", "Count")) } th { (l.t("Дела", "Cases")) }
-                } }
+                (columns(l, &[
+                    Column::Text("День", "Day"), Column::Text("Кто", "Who"), Column::Text("Что", "What"),
+                    Column::Number("Сколько", "Count"), Column::Text("Дела", "Cases"),
+                ]))
                 tbody { @for one in found.findings.iter().skip(start).take(size) { tr {
                     td { (time::day(&one.day)) }
                     td { a href=(url_with("/audit", &[("principal", &one.principal), ("from", &one.day), ("to", &one.day)])) {

@@ -10,38 +10,22 @@ mod place;
 mod view;
 
 use self::{place::PlaceFields, view::View};
-use super::{
-    files::{self, UploadForm},
-    url_with,
-};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get_post, post},
-    server::App,
-    visit::{EDITOR_ROLES, Editor},
-};
-use axum::{
-    Form, Router,
-    body::Bytes,
-    extract::{Path, Query},
-    response::{IntoResponse, Redirect},
-};
+use super::files::{self, UploadForm};
+use crate::prelude::*;
+use axum::body::Bytes;
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
-use maud::Markup;
-use okno_client::{CallOptions, v1};
+use okno_client::CallOptions;
 use prost::Message;
-use serde::Deserialize;
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 /// The deadline of a preview. It is long because pages are rendered at low priority.
 const PREVIEW_TIMEOUT: Duration = Duration::from_secs(60);
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/services/{code}/blank", get_post(show, change))
-        .route("/services/{code}/blank/remove", post(remove))
-        .route("/files/blanks/{code}", files::upload_route(upload))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/services/{code}/blank", EDITORS, get_post(show, change))
+        .route("/services/{code}/blank/remove", EDITORS, post(remove))
+        .route("/files/blanks/{code}", EDITORS, files::upload_route(upload))
 }
 
 /// Returns the path of a service's editor. The code is encoded, because it comes from the request.
@@ -60,7 +44,7 @@ fn decode(text: &str) -> Option<v1::Blank> {
 }
 
 /// Loads the service and one version of its blank, as a page that shows the blank's first page.
-async fn load(editor: &Editor, code: String, version: Option<u32>) -> PageResult<View> {
+async fn load(editor: &SignedIn, code: String, version: Option<u32>) -> PageResult<View> {
     let stored = editor.call(v1::GetBlankRequest { read: None, service: code.clone(), version }).await?;
     // A service whose first edition is not in force yet may be unknown here. It is then shown by its code.
     let service = editor.call(v1::GetServiceRequest { code: code.clone(), ..Default::default() }).await;
@@ -93,7 +77,7 @@ struct ShowQuery {
 }
 
 async fn show(
-    editor: Editor,
+    editor: SignedIn,
     Path(code): Path<String>,
     Query(query): Query<ShowQuery>,
 ) -> PageResult<Markup> {
@@ -114,7 +98,6 @@ async fn show(
 
 async fn upload(Path(code): Path<String>, form: UploadForm) -> PageResult {
     let (signed, l) = (&form.signed, form.signed.l);
-    signed.require_role(EDITOR_ROLES)?;
     let file = form.files("pdf").pop();
     let file = file.ok_or_else(|| PageError::new(l, l.t("Выберите файл PDF", "Choose a PDF file")))?;
     // Check the file now, so that a refusal appears beside the form.
@@ -140,14 +123,14 @@ struct EditorForm {
     place: PlaceFields,
 }
 
-async fn preview(editor: &Editor, service: String, blank: v1::Blank) -> PageResult<Vec<Bytes>> {
+async fn preview(editor: &SignedIn, service: String, blank: v1::Blank) -> PageResult<Vec<Bytes>> {
     let request = v1::PreviewBlankRequest { service, blank: Some(blank), pictures: true };
     let options = CallOptions { deadline: Some(PREVIEW_TIMEOUT), ..CallOptions::default() };
     let answer = editor.client.call_with(request, options).await;
     Ok(answer.map_err(|error| PageError::of(editor.l, &error))?.response.pictures)
 }
 
-async fn change(editor: Editor, Path(code): Path<String>, Form(form): Form<EditorForm>) -> PageResult {
+async fn change(editor: SignedIn, Path(code): Path<String>, Form(form): Form<EditorForm>) -> PageResult {
     let l = editor.l;
     let mut view = load(&editor, code.clone(), None).await?;
     let mut blank = decode(&form.blank)
@@ -198,7 +181,7 @@ struct RemoveForm {
     request: String,
 }
 
-async fn remove(editor: Editor, Path(code): Path<String>, Form(form): Form<RemoveForm>) -> PageResult {
+async fn remove(editor: SignedIn, Path(code): Path<String>, Form(form): Form<RemoveForm>) -> PageResult {
     editor
         .call(v1::RemoveBlankRequest { meta: forms::meta(&form.request, 0), service: code.clone() })
         .await?;

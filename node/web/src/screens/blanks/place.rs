@@ -1,15 +1,7 @@
 //! The form fields of one place on a blank: how they are shown, and how what was typed is read.
 
-use crate::{
-    error::{PageError, PageResult},
-    ui::{
-        Language,
-        parts::{Field, choice, field},
-    },
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, BlankPlaceKind};
-use serde::Deserialize;
+use crate::prelude::*;
+use okno_client::v1::BlankPlaceKind;
 
 /// The number of a value's choices that the list offers as ticks.
 const TICKS_MAX: usize = 40;

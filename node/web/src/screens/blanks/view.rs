@@ -1,19 +1,9 @@
 //! Renders the editor of an official blank.
 
 use super::{encode, path, place};
-use crate::{
-    screens::{files, url_with},
-    ui::{
-        Language, page,
-        parts::{Field, action_form, empty_message, field, note, request},
-        time,
-    },
-    visit::SignedIn,
-};
+use crate::{prelude::*, screens::files};
 use axum::body::Bytes;
 use base64::{Engine, engine::general_purpose::STANDARD};
-use maud::{Markup, html};
-use okno_client::v1;
 
 /// Everything that the editor's page shows.
 #[derive(Debug, Default)]
@@ -129,10 +119,10 @@ impl View {
     fn places(&self, l: Language, blank: &v1::Blank) -> Markup {
         html! {
             table #places {
-                thead { tr {
-                    th { "№" } th { (l.t("Что печатается", "What is printed")) } th { (l.t("Страница", "Page")) }
-                    th { span.unseen { (l.t("Действия", "Actions")) } }
-                } }
+                (columns(l, &[
+                    Column::Text("№", "№"), Column::Text("Что печатается", "What is printed"), Column::Text("Страница", "Page"),
+                    Column::Actions,
+                ]))
                 tbody { @for (index, one) in blank.places.iter().enumerate() { tr {
                     th scope="row" { (index + 1) }
                     td { (place::title(l, &self.sources, one)) }
@@ -168,10 +158,9 @@ impl View {
             section #blank-versions.panel {
                 h2 { (l.t("Версии", "Versions")) }
                 table {
-                    thead { tr {
-                        th { (l.t("Версия", "Version")) } th { (l.t("Когда и кто", "When and who")) }
-                        th { (l.t("Что изменено", "What was changed")) }
-                    } }
+                    (columns(l, &[
+                        Column::Text("Версия", "Version"), Column::Text("Когда и кто", "When and who"), Column::Text("Что изменено", "What was changed"),
+                    ]))
                     tbody { @for one in self.versions.iter().rev() { tr {
                         th scope="row" { @if one.reset { (one.number) } @else {
                             a href=(url_with(&own, &[("version", &one.number.to_string())])) { (l.t("Версия ", "Version ")) (one.number) }

@@ -5,26 +5,15 @@
 //! and tries the other nodes.
 
 use super::{BoardConfig, office};
-use crate::{
-    error::{PageError, PageResult},
-    live::Stop,
-    office::LinkWatch,
-    ui::{Language, time},
-    visit::Device,
-};
+use crate::{live::Stop, office::LinkWatch, prelude::*, visit::Device};
 use axum::{
     Extension,
-    extract::{
-        Query,
-        ws::{Message, WebSocket, WebSocketUpgrade},
-    },
-    response::Response,
+    extract::ws::{Message, WebSocket, WebSocketUpgrade},
 };
 use futures::{SinkExt, StreamExt, stream};
-use maud::{Markup, html};
 use okno_client::{
     Board, BoardWatch, CallError,
-    v1::{self, BoardEntry, BoardState},
+    v1::{BoardEntry, BoardState},
 };
 use serde_json::{Value, json};
 use std::time::Duration;

@@ -7,35 +7,15 @@
 mod live;
 pub mod voice;
 
-use crate::screens::lists::every;
-use crate::{
-    assets,
-    error::PageResult,
-    routing::get,
-    server::App,
-    ui::{
-        page,
-        parts::{Field, choice, field},
-        site,
-    },
-    visit::Device,
-};
-use axum::{
-    Router,
-    extract::Query,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use crate::{assets, prelude::*, ui::site, visit::Device};
+use serde::Serialize;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/board", get(show))
-        .route("/board/setup", get(setup))
-        .route("/board/live", get(live::serve))
-        .route("/board/voice/{word}", get(voice::serve))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/board", ANYONE, get(show))
+        .route("/board/setup", ANYONE, get(setup))
+        .route("/board/live", ANYONE, get(live::serve))
+        .route("/board/voice/{word}", ANYONE, get(voice::serve))
 }
 
 /// A board's configuration: the office and the windows that it displays.
@@ -75,7 +55,7 @@ async fn show(device: Device, Query(config): Query<BoardConfig>) -> PageResult {
         return Ok(Redirect::to(&to).into_response());
     }
     let office = match office(&device, &config.office).await {
-        Err(error) if error.is("DIRECTORY_ENTRY_UNKNOWN") || error.is("OFFICE_FOREIGN") => {
+        Err(error) if error.is(reason::DIRECTORY_ENTRY_UNKNOWN) || error.is(reason::OFFICE_FOREIGN) => {
             return Ok(Redirect::to("/board/setup").into_response());
         }
         office => office?,

@@ -4,11 +4,8 @@
 //! The default recordings are compiled in. A region replaces them with the files of a folder, each named after
 //! its word. The folder is read for each request, so new files need no restart.
 
-use crate::server::App;
-use axum::{
-    extract::{Path as UrlPath, State},
-    response::{IntoResponse, Response},
-};
+use crate::{prelude::*, server::App};
+use axum::extract::{Path as UrlPath, State};
 use base64::{Engine, engine::general_purpose::STANDARD};
 use http::{StatusCode, header};
 use std::{

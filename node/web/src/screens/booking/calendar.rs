@@ -2,15 +2,10 @@
 //! calendar that imports the new file updates it.
 
 use super::{Guest, address, explain, service_name};
-use crate::{
-    error::PageResult,
-    look::Look,
-    ui::{Language, time},
-};
-use axum::{extract::Path, response::IntoResponse};
+use crate::{look::Look, prelude::*};
 use http::header;
 use jiff::Timestamp;
-use okno_client::v1::{self, BookingHindrance, BookingState};
+use okno_client::v1::{BookingHindrance, BookingState};
 use sha2::{Digest, Sha256};
 
 /// The maximum length of a line in bytes, without its line break (section 3.1).

@@ -2,23 +2,10 @@
 
 use super::{Choices, Guest, address, explain, frame, moment, service_name};
 use crate::{
-    error::PageResult,
-    ui::{
-        Language,
-        parts::{Field, empty_message, field, note, request},
-        site::{language_field, link},
-        time,
-    },
-    visit::Visit,
-};
-use axum::{
-    Form,
-    extract::{Path, Query},
-    response::{IntoResponse, Redirect},
+    prelude::*,
+    ui::site::{language_field, link},
 };
 use jiff::civil::Date;
-use maud::{Markup, html};
-use okno_client::v1;
 
 /// The maximum number of times on a page. An office with shorter slots shows every second or third one.
 const TIMES_MAX: usize = 150;

@@ -5,21 +5,7 @@ use super::{
     choose::{free_times, time_gone, times, times_page},
     explain, frame, is_time_gone, moment, service_name,
 };
-use crate::{
-    error::PageResult,
-    forms,
-    ui::{
-        Language,
-        parts::{Field, field, request},
-        site::link,
-    },
-};
-use axum::{
-    Form,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::v1;
+use crate::{prelude::*, ui::site::link};
 
 /// Answers a browser that opens the address of a form's result again.
 pub async fn restart(Guest(visit): Guest) -> Redirect {
@@ -44,7 +30,7 @@ pub async fn check(Guest(visit): Guest, Form(mut choices): Form<Choices>) -> Pag
     };
     match visit.call(send).await {
         Ok(_) => Ok(page(l, &choices, &free, "")),
-        Err(error) if error.is("FIELD_INVALID") => {
+        Err(error) if error.is(reason::FIELD_INVALID) => {
             let wrong = l.t(
                 "Проверьте телефон: нужен российский мобильный номер, например 900 000-00-00.",
                 "Check the number: it must be a Russian mobile one, such as 900 000-00-00.",
@@ -74,11 +60,11 @@ pub async fn book(Guest(visit): Guest, Form(choices): Form<Choices>) -> PageResu
         return Ok(times(&visit, &choices, time_gone(l)).await?.into_response());
     }
     let wrong = match (error.reason.as_str(), error.details.get("guesses_left").map(String::as_str)) {
-        ("PHONE_CODE_VOID", _) | ("PHONE_CODE_WRONG", Some("0")) => l.t(
+        (reason::PHONE_CODE_VOID, _) | (reason::PHONE_CODE_WRONG, Some("0")) => l.t(
             "Этот код больше не действует. Запросите новый.",
             "This code is no longer valid. Ask for a new one.",
         ),
-        ("PHONE_CODE_WRONG", _) => l.t(
+        (reason::PHONE_CODE_WRONG, _) => l.t(
             "Код не подходит. Проверьте его по сообщению.",
             "The code is wrong. Compare it with the message.",
         ),

@@ -6,22 +6,11 @@ use super::{
     explain, frame, is_time_gone, moment, service_name,
 };
 use crate::{
-    error::PageResult,
-    forms,
+    prelude::*,
     screens::applicant::hindrance_text,
-    ui::{
-        Language,
-        parts::{note, request},
-        site::{link, telephone},
-    },
+    ui::site::{link, telephone},
 };
-use axum::{
-    Form,
-    extract::{Path, Query},
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, BookingHindrance, BookingState, VisitPurpose};
+use okno_client::v1::{BookingHindrance, BookingState, VisitPurpose};
 
 pub async fn show(
     Guest(visit): Guest,
@@ -150,7 +139,7 @@ pub async fn cancel(
         .await
     {
         // If the booking has ended in another way, its page says how.
-        Err(error) if !error.is("BOOKING_STATE") => Err(explain(error)),
+        Err(error) if !error.is(reason::BOOKING_STATE) => Err(explain(error)),
         _ => Ok(Redirect::to(&address(visit.l, &link, "", &[]))),
     }
 }

@@ -12,31 +12,21 @@ pub mod place;
 
 pub use choose::for_case;
 
-use crate::{
-    error::PageError,
-    routing::{get, get_post, post},
-    screens::names,
-    server::App,
-    ui::{Language, site, time},
-    visit::Visit,
-};
-use axum::{Router, extract::FromRequestParts};
+use crate::{prelude::*, screens::names, server::App, ui::site};
+use axum::extract::FromRequestParts;
 use http::{StatusCode, request::Parts};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
 use std::{convert::Infallible, sync::Arc};
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/public/book", get(choose::show))
-        .route("/public/book/check", get_post(confirm::restart, confirm::check))
-        .route("/public/book/confirm", get_post(confirm::restart, confirm::book))
-        .route("/public/booking/{link}", get(manage::show))
-        .route("/public/booking/{link}/move", get_post(choose::for_move, manage::move_to))
-        .route("/public/booking/{link}/cancel", post(manage::cancel))
-        .route("/public/booking/{link}/visit.ics", get(calendar::serve))
-        .route("/public/place/{link}", get(place::show))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/public/book", ANYONE, get(choose::show))
+        .route("/public/book/check", ANYONE, get_post(confirm::restart, confirm::check))
+        .route("/public/book/confirm", ANYONE, get_post(confirm::restart, confirm::book))
+        .route("/public/booking/{link}", ANYONE, get(manage::show))
+        .route("/public/booking/{link}/move", ANYONE, get_post(choose::for_move, manage::move_to))
+        .route("/public/booking/{link}/cancel", ANYONE, post(manage::cancel))
+        .route("/public/booking/{link}/visit.ics", ANYONE, get(calendar::serve))
+        .route("/public/place/{link}", ANYONE, get(place::show))
 }
 
 /// A visitor's request. Its language is English if the address or the cookie asks for it.
@@ -142,50 +132,50 @@ pub fn moment(l: Language, slot: Option<&prost_types::Timestamp>, offset: i32) -
 
 /// Returns true if a refusal means that the chosen time is not free any more.
 fn is_time_gone(error: &PageError) -> bool {
-    error.reason.starts_with("SLOT_") || error.is("OFFICE_CLOSED")
+    error.reason.starts_with("SLOT_") || error.is(reason::OFFICE_CLOSED)
 }
 
 /// Rewords a refusal for a visitor, with what to do instead.
 fn explain(mut error: PageError) -> PageError {
     let l = error.l;
     let text = match (error.reason.as_str(), error.details.get("limit").map_or("", String::as_str)) {
-        ("BOOKING_QUOTA", "address") => l.t(
+        (reason::BOOKING_QUOTA, "address") => l.t(
             "С вашего подключения к интернету уже сделано слишком много записей. Отмените ненужную, позвоните в офис или приходите без записи.",
             "Too many bookings have come from your internet connection. Cancel one, call the office, or come without a booking.",
         ),
-        ("BOOKING_QUOTA", "phone") => l.t(
+        (reason::BOOKING_QUOTA, "phone") => l.t(
             "На этот номер в этом офисе уже есть три записи. Чтобы записаться ещё раз, отмените одну из них по ссылке из сообщения.",
             "This number already has three bookings at this office. To book again, cancel one by the link in its message.",
         ),
-        ("BOOKING_QUOTA", "case") => l.t(
+        (reason::BOOKING_QUOTA, "case") => l.t(
             "По этому делу вы уже записаны. Перенести или отменить запись можно на странице дела.",
             "A visit is already booked for this case. You can move or cancel it on the case's page.",
         ),
-        ("BOOKING_QUOTA", "codes") => l.t(
+        (reason::BOOKING_QUOTA, "codes") => l.t(
             "Сегодня мы уже отправили на этот номер пять кодов. Попробуйте завтра или позвоните в офис.",
             "We have already sent five codes to this number today. Try tomorrow, or call the office.",
         ),
-        ("BOOKING_QUOTA", "moves") => l.t(
+        (reason::BOOKING_QUOTA, "moves") => l.t(
             "Эту запись переносили уже пять раз. Отмените её и запишитесь заново.",
             "This booking has been moved five times. Cancel it and book again.",
         ),
-        ("BOOKING_QUOTA", "requests") => l.t(
+        (reason::BOOKING_QUOTA, "requests") => l.t(
             "Слишком много запросов подряд. Пожалуйста, попробуйте позже.",
             "There were too many requests in a row. Please try later.",
         ),
-        ("BOOKING_QUOTA" | "BOOKING_OFF" | "BOOKINGS_LIMIT" | "OFFICE_ALONE" | "FEATURE_LEVEL_LOW", _) => l.t(
+        (reason::BOOKING_QUOTA | reason::BOOKING_OFF | reason::BOOKINGS_LIMIT | reason::OFFICE_ALONE | reason::FEATURE_LEVEL_LOW, _) => l.t(
             "Записаться на сайте сейчас нельзя. Позвоните в офис или приходите без записи.",
             "Booking on the site is not possible now. Call the office, or come without a booking.",
         ),
-        ("BOOKING_UNKNOWN", _) => l.t(
+        (reason::BOOKING_UNKNOWN, _) => l.t(
             "Такой записи нет. Возможно, её день уже прошёл или ссылка скопирована не полностью.",
             "There is no such booking. Its day may have passed, or the link may be incomplete.",
         ),
-        ("BOOKING_LATE", _) => l.t(
+        (reason::BOOKING_LATE, _) => l.t(
             "Изменить запись уже нельзя: до приёма осталось слишком мало времени.",
             "It is too close to the visit to change the booking.",
         ),
-        ("TICKET_UNKNOWN", _) => l.t(
+        (reason::TICKET_UNKNOWN, _) => l.t(
             "Этот талон больше не действует. Талон выдаётся на один день.",
             "This ticket is no longer valid. A ticket lasts for one day.",
         ),

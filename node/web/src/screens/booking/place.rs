@@ -3,13 +3,11 @@
 
 use super::{Guest, explain, frame};
 use crate::{
-    error::PageResult,
-    ui::{Language, counted, site::link, time},
+    prelude::*,
+    ui::{counted, site::link},
 };
-use axum::{extract::Path, response::IntoResponse};
 use http::{HeaderValue, header};
-use maud::html;
-use okno_client::v1::{self, TicketState};
+use okno_client::v1::TicketState;
 
 const REFRESH_SECONDS: &str = "20";
 /// A visitor is asked to return to the hall when the expected wait is this short.

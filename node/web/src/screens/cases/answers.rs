@@ -1,30 +1,12 @@
 //! A case's answers to the application form: the section that shows them, and the page that corrects them.
 
-use super::{CASE_ROLES, case, catalogue::edition_of};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::get_post,
-    screens::admin::fields::Fields,
-    server::App,
-    ui::{
-        Language, application, labels, page,
-        parts::{Field, empty_message, field, note, request},
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Router,
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
+use super::{case, catalogue::edition_of};
+use crate::{prelude::*, ui::application};
 use okno_application::{Answers, Form, Problem};
-use okno_client::v1::{self, CaseState};
-use std::sync::Arc;
+use okno_client::v1::CaseState;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/application", get_post(show, save))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}/application", CLERKS, get_post(show, save))
 }
 
 /// Reads a form that the cluster returned.
@@ -101,7 +83,6 @@ struct Correction {
 
 impl Correction {
     async fn load(signed: &SignedIn, id: &str) -> PageResult<Self> {
-        signed.require_role(CASE_ROLES)?;
         let case = case(signed, id).await?;
         // A draft follows the edition in force, and an accepted case stays on its own.
         let edition = edition_of(&case).filter(|_| case.state() != CaseState::Draft);
@@ -166,7 +147,7 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
 async fn save(
     signed: SignedIn,
     Path(id): Path<String>,
-    axum::Form(posted): axum::Form<Fields>,
+    axum::Form(posted): axum::Form<Posted>,
 ) -> PageResult {
     let correction = Correction::load(&signed, &id).await?;
     let pairs = posted.0.iter().map(|(name, value)| (name.as_str(), value.as_str()));
@@ -184,7 +165,7 @@ async fn save(
         return Ok(correction.page(&signed, &answers, &checked.problems, filled_for).into_response());
     }
     let request = v1::PutAnswersRequest {
-        meta: forms::meta(posted.get("request"), 0),
+        meta: posted.meta(),
         case_id: id.clone(),
         answers_json: serde_json::Value::Object(checked.answers).to_string(),
         edition: correction.edition,

@@ -5,8 +5,8 @@
 //! field.
 
 use crate::{
+    prelude::*,
     screens::reception::{applicant::document_kind, people::kind_of},
-    ui::{Language, time},
 };
 use okno_application::{
     countries,
@@ -15,7 +15,7 @@ use okno_application::{
 };
 use okno_client::{
     fields::Fields as _,
-    v1::{self, RepresentationBasis, applicant::Kind},
+    v1::{RepresentationBasis, applicant::Kind},
 };
 
 pub use okno_application::party::Label;

@@ -1,12 +1,9 @@
 //! Looks up display names in the service catalogue, so that pages never show raw codes.
 
 use crate::{
-    error::PageResult,
+    prelude::*,
     screens::names::{self, Names},
-    ui::{Language, labels},
-    visit::SignedIn,
 };
-use okno_client::v1;
 
 struct Authorities {
     l: Language,
@@ -73,7 +70,7 @@ impl Catalogue {
         };
         let (found, authorities) = tokio::join!(signed.call(request), Authorities::load(signed));
         let service = match found {
-            Err(error) if error.is("SERVICE_UNKNOWN") => None,
+            Err(error) if error.is(reason::SERVICE_UNKNOWN) => None,
             found => found?.service,
         };
         Ok(Self { service: service.unwrap_or_default(), authorities: authorities? })

@@ -2,7 +2,6 @@
 //! history.
 
 use super::{
-    CASE_ROLES,
     applicant::{self, Field as Own},
     case,
     catalogue::Catalogue,
@@ -10,28 +9,14 @@ use super::{
     step_forms::suggest_field,
 };
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::get_post,
+    prelude::*,
     screens::reception::{applicant::document_kinds, parties::repeated_numbers, people},
-    server::App,
-    ui::{
-        Language, labels, page,
-        parts::{Field, choice, field, request},
-    },
-    visit::SignedIn,
 };
-use axum::{
-    Form, Router,
-    extract::{Path, Query},
-};
-use maud::{Markup, html};
 use okno_application::{countries, party::Format};
-use okno_client::v1;
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/applicants", get_post(show, save))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}/applicants", CLERKS, get_post(show, save))
 }
 
 #[derive(Debug, serde::Deserialize, Default)]
@@ -69,7 +54,6 @@ async fn show(
     Path(id): Path<String>,
     Query(Adding { add }): Query<Adding>,
 ) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let mut case = case(&signed, &id).await?;
     let (known, seen) = (case.applicants.len(), digest(&case.applicants));
@@ -204,7 +188,6 @@ async fn save(
     Path(id): Path<String>,
     Form(form): Form<BTreeMap<String, String>>,
 ) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let typed = |name: &str| form.get(name).cloned();
     let case = case(&signed, &id).await?;
@@ -261,7 +244,7 @@ async fn save(
     };
     let warnings = warnings.map_err(|error| attach_field_errors(l, error))?;
     // The form is shown again with what looks mistyped, and the officer corrects or confirms it.
-    let is_doubted = warnings.iter().any(|warning| warning.starts_with("FIELD_DOUBTFUL"));
+    let is_doubted = warnings.iter().any(|warning| warning.starts_with(reason::FIELD_DOUBTFUL));
     Ok(super::remarks::then(
         &signed,
         &warnings,
@@ -272,7 +255,7 @@ async fn save(
 /// Attaches the cluster's validation errors to their form fields. The cluster identifies each field by its
 /// path in the applicant.
 fn attach_field_errors(l: Language, mut error: PageError) -> PageError {
-    if error.is("METHOD_UNKNOWN") || error.is("FEATURE_LEVEL_LOW") {
+    if error.is(reason::METHOD_UNKNOWN) || error.is(reason::FEATURE_LEVEL_LOW) {
         let text = l.t(
             "Исправлять сведения можно будет, когда закончится обновление системы",
             "Details can be corrected when the system has been upgraded",

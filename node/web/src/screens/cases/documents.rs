@@ -1,34 +1,19 @@
 //! The documents section of a case: the documents received, those still missing, and adding one that is
 //! submitted later.
 
-use super::{CASE_ROLES, applicant::Label, catalogue::Catalogue};
+use super::{applicant::Label, catalogue::Catalogue};
 use crate::{
-    error::PageResult,
-    forms,
-    routing::post,
+    prelude::*,
     screens::{corrections, scanner, scans},
-    server::App,
-    ui::{
-        Language, labels,
-        parts::{Field, action_form, choice, empty_message, field, request},
-        time,
-    },
-    visit::SignedIn,
 };
-use axum::{
-    Form, Router,
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState, DocumentForm, DocumentHandling};
-use serde::Deserialize;
-use std::sync::Arc;
+use okno_client::v1::{CaseState, DocumentForm, DocumentHandling};
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/cases/{id}/documents", post(add))
-        .route("/cases/{id}/documents/remove", post(remove))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}/documents", CLERKS, post(add)).route(
+        "/cases/{id}/documents/remove",
+        CLERKS,
+        post(remove),
+    )
 }
 
 /// Returns the names of the required documents that the applicant must still bring.
@@ -178,7 +163,6 @@ struct AddForm {
 }
 
 async fn add(signed: SignedIn, Path(id): Path<String>, Form(added): Form<AddForm>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let Ok(sheets) = added.sheets.trim().parse() else {
         let message = l.t("Сколько листов? Число, например 2", "How many sheets? A number such as 2");
@@ -212,7 +196,6 @@ struct RemoveForm {
 }
 
 async fn remove(signed: SignedIn, Path(id): Path<String>, Form(removed): Form<RemoveForm>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let request = v1::RemoveDocumentRequest {
         meta: forms::meta(&removed.request, 0),
         case_id: id.clone(),

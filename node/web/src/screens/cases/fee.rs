@@ -1,42 +1,30 @@
 //! The fee of a case: the sum due, and recording an exemption or the payment.
 
-use super::{CASE_ROLES, catalogue::Catalogue, documents::accepts_documents};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::post,
-    server::App,
-    ui::{
-        Language, labels,
-        parts::{Field, action_form, choice, field, request},
-    },
-    visit::{LEDGERS_LEVEL, SignedIn},
-};
-use axum::{Form, Router, extract::Path};
-use maud::{Markup, html};
-use okno_client::v1::{self, FeeStatus};
-use serde::Deserialize;
-use std::sync::Arc;
+use super::{catalogue::Catalogue, documents::accepts_documents};
+use crate::{prelude::*, visit::LEDGERS_LEVEL};
+use okno_client::v1::FeeStatus;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/cases/{id}/fee", post(record))
-        .route("/cases/{id}/fee/cancel-refund", post(cancel_refund))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}/fee", CLERKS, post(record)).route(
+        "/cases/{id}/fee/cancel-refund",
+        CLERKS,
+        post(cancel_refund),
+    )
 }
 
 fn status(l: Language, status: FeeStatus) -> Markup {
     match status {
         FeeStatus::Due | FeeStatus::Unspecified => {
-            html! { span.tag.late { (l.t("не оплачена", "not paid")) } }
+            html! { (Tag::Late.of(l.t("не оплачена", "not paid"))) }
         }
-        FeeStatus::Unknown => html! { span.tag { (l.t("сведений об оплате нет", "payment unknown")) } },
+        FeeStatus::Unknown => html! { (Tag::Plain.of(l.t("сведений об оплате нет", "payment unknown"))) },
         FeeStatus::Unassessed => {
-            html! { span.tag.late { (l.t("зависит от стоимости: впишите сумму", "depends on the value: enter the sum")) } }
+            html! { (Tag::Late.of(l.t("зависит от стоимости: впишите сумму", "depends on the value: enter the sum"))) }
         }
-        FeeStatus::Exempt => html! { span.tag { (l.t("платить не нужно", "nothing to pay")) } },
-        FeeStatus::Paid => html! { span.tag { (l.t("оплачена", "paid")) } },
+        FeeStatus::Exempt => html! { (Tag::Plain.of(l.t("платить не нужно", "nothing to pay"))) },
+        FeeStatus::Paid => html! { (Tag::Plain.of(l.t("оплачена", "paid"))) },
         FeeStatus::Unchecked => {
-            html! { span.tag.soon { (l.t("оплата не проверена", "payment not checked")) } }
+            html! { (Tag::Soon.of(l.t("оплата не проверена", "payment not checked"))) }
         }
     }
 }
@@ -137,7 +125,7 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Mar
                 @let label = format!("{} {}", l.t("Заявление о возврате", "Apply for a refund of"), labels::roubles(owed.refundable_kopecks));
                 (action_form(&format!("/cases/{}/prints", case.case_id), &label, "", "second", html! { input type="hidden" name="form" value="refund"; }))
             }
-            @for print in ledger.refunds.iter().filter(|_| has_ledger && signed.is("head") && !signed.visit.is_offline()) {
+            @for print in ledger.refunds.iter().filter(|_| has_ledger && signed.is(Role::Head) && !signed.visit.is_offline()) {
                 @let label = format!("{} {print}", l.t("Не подано или отклонено: отменить возврат, бланк №", "Not filed, or rejected: cancel the refund of form"));
                 (action_form(&format!("/cases/{}/fee/cancel-refund", case.case_id), &label, "", "small", html! { input type="hidden" name="print" value=(print); }))
             }
@@ -182,7 +170,6 @@ impl Payment {
 }
 
 async fn record(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Payment>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let (l, meta, case_id) = (signed.l, forms::meta(&form.request, 0), id.clone());
     let sum = |name, text: &str| {
         let wrong = || {
@@ -216,7 +203,6 @@ async fn record(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Payme
 }
 
 async fn cancel_refund(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Payment>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     signed
         .call(v1::CancelRefundRequest {
             meta: forms::meta(&form.request, 0),

@@ -4,14 +4,9 @@
 //! Eleven digits may be a case number, a СНИЛС or a phone number. Every interpretation that fits is queried,
 //! and the cluster validates the check digits.
 
-use crate::{
-    error::{PageError, PageResult},
-    ui::{Language, parts::empty_message},
-    visit::SignedIn,
-};
+use crate::prelude::*;
 use futures::future::join_all;
-use maud::{Markup, html};
-use okno_client::v1::{self, case_filter::By};
+use okno_client::v1::case_filter::By;
 use std::collections::BTreeSet;
 
 /// The maximum number of cases displayed per kind of search. The user narrows a larger result by typing more.
@@ -142,7 +137,7 @@ pub async fn find(signed: &SignedIn, text: &str) -> PageResult<SearchResults> {
 
 pub async fn find_in(signed: &SignedIn, area: Area, typed: &str) -> PageResult<SearchResults> {
     // The director has no office, and searches by name or telephone need one.
-    let numbers_only = signed.is("director");
+    let numbers_only = signed.is(Role::Director);
     let office = if numbers_only { "" } else { signed.office()?.code.as_str() };
     let text = strip_label(typed);
     let mut ways = search_kinds(&text);
@@ -168,10 +163,10 @@ pub async fn find_in(signed: &SignedIn, area: Area, typed: &str) -> PageResult<S
                     matches!(kind, SearchKind::Number | SearchKind::OldNumber) && !page.cases.is_empty();
                 found.cases.extend(page.cases.into_iter().filter(|case| known.insert(case.case_id.clone())));
             }
-            Err(error) if error.is("SESSION_OVER") => return Err(error),
+            Err(error) if error.is(reason::SESSION_OVER) => return Err(error),
             Err(error) if error.needs_link() && area == Area::Region => return Err(error),
             // No case had this number.
-            Err(error) if *kind == SearchKind::OldNumber && error.is("FIELD_INVALID") => {}
+            Err(error) if *kind == SearchKind::OldNumber && error.is(reason::FIELD_INVALID) => {}
             Err(error) if error.needs_link() => found.offline = true,
             Err(error) => found.errors.push((*kind, error)),
         }
@@ -186,7 +181,7 @@ impl SearchResults {
     /// errors.
     pub fn remarks(&self, l: Language) -> Markup {
         let wrong_digit = |(kind, error): &&(SearchKind, PageError)| {
-            *kind == SearchKind::Number && error.is("FIELD_INVALID")
+            *kind == SearchKind::Number && error.is(reason::FIELD_INVALID)
         };
         html! {
             @if self.too_short {
@@ -221,7 +216,7 @@ impl SearchResults {
 /// Renders the message for a list that the cluster failed to return. During an upgrade, some nodes may not
 /// support the query yet.
 pub fn list_unavailable(l: Language, error: &PageError) -> Markup {
-    let upgrading = error.is("FIELD_INVALID") || error.is("FEATURE_LEVEL_LOW");
+    let upgrading = error.is(reason::FIELD_INVALID) || error.is(reason::FEATURE_LEVEL_LOW);
     empty_message(if upgrading {
         l.t(
             "Поиск по имени и телефону появится, когда закончится обновление системы",

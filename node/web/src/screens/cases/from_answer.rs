@@ -2,33 +2,17 @@
 //! and only those of the applicant whom the request was about. The change is a correction, so the history shows it.
 
 use super::{
-    CASE_ROLES, answers,
+    answers,
     applicant::{self, Label},
     case,
 };
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::get_post,
-    server::App,
-    ui::{
-        labels, page,
-        parts::{empty_message, note, request},
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Form, Router,
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
+use crate::prelude::*;
 use okno_application::Answers;
-use okno_client::v1::{self, applicant::Kind};
-use std::{collections::BTreeMap, sync::Arc};
+use okno_client::v1::applicant::Kind;
+use std::collections::BTreeMap;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/answers/{number}/fill", get_post(show, save))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}/answers/{number}/fill", CLERKS, get_post(show, save))
 }
 
 /// The details that an answer may offer.
@@ -110,7 +94,6 @@ const OTHER_PERSON: &str = "ANSWER_ABOUT_OTHER_PERSON";
 
 impl Offer {
     async fn load(signed: &SignedIn, id: &str, number: u32) -> PageResult<Self> {
-        signed.require_role(CASE_ROLES)?;
         let l = signed.l;
         let (case, response, proposed) = tokio::try_join!(
             case(signed, id),
@@ -169,7 +152,7 @@ async fn show(signed: SignedIn, Path((id, number)): Path<(String, u32)>) -> Page
                 ul { @for (label, value) in &typed { li { (label) ": " (value) } } }
             } }
             table {
-                thead { tr { th { (l.t("Поле", "Field")) } th { (l.t("В ответе", "In the answer")) } th { (l.t("В деле", "In the case")) } } }
+                (columns(l, &[Column::Text("Поле", "Field"), Column::Text("В ответе", "In the answer"), Column::Text("В деле", "In the case")]))
                 tbody { @for line in &lines { tr {
                     th scope="row" { (l.t(line.label.0, line.label.1)) }
                     td { (shown(line, &line.offered)) }
@@ -177,9 +160,9 @@ async fn show(signed: SignedIn, Path((id, number)): Path<(String, u32)>) -> Page
                         @if line.present.is_empty() {
                             label { input type="checkbox" name=(line.detail) checked; (l.t("пусто, заполнить", "empty, fill it in")) }
                         } @else if shown(line, &line.present) == shown(line, &line.offered) {
-                            span.tag { (l.t("совпадает", "the same")) }
+                            (Tag::Plain.of(l.t("совпадает", "the same")))
                         } @else {
-                            (shown(line, &line.present)) " " span.tag.late { (l.t("отличается", "differs")) }
+                            (shown(line, &line.present)) " " (Tag::Late.of(l.t("отличается", "differs")))
                         }
                     }
                 } } }
@@ -263,7 +246,7 @@ async fn fill_application(
     };
     match signed.call(request).await {
         // The officer fills in the new edition's form anyway.
-        Err(error) if error.is("EDITION_CHANGED") => Ok(()),
+        Err(error) if error.is(reason::EDITION_CHANGED) => Ok(()),
         saved => saved.map(drop),
     }
 }

@@ -1,56 +1,37 @@
 //! Lists the results that are ready and hands them out. The recipient's identity is checked and recorded
 //! first.
 
-use super::papers;
 use super::{
-    CASE_ROLES,
     applicant::{recipients, title},
     case,
     catalogue::{Catalogue, Titles},
     documents,
     find::{SearchResults, find, search_box},
     list::{ListQuery, due, list_page, pages},
+    papers,
     recipient::{self, RecipientForm},
     steps::explain_conflict,
 };
 use crate::{
-    error::{PageError, PageResult, optional},
-    forms,
-    routing::get_post,
+    prelude::*,
     screens::{
         prints,
         reception::{batch, people::written_phone},
-        region, rules, scans, url_with,
+        region, rules, scans,
     },
-    server::App,
-    ui::{
-        Language, labels, page,
-        parts::{choice, empty_message, note, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::extract::Query;
-use axum::{
-    Form, Router,
-    extract::Path,
-    response::{IntoResponse, Redirect},
 };
 use futures::future::try_join_all;
-use maud::{Markup, html};
 use okno_client::v1::{
-    self, CaseOutcome, CaseState, CaseSummary,
+    CaseOutcome, CaseState, CaseSummary,
     advance_case_request::Step,
     case_filter::{By, OfficeFilter},
 };
-use serde::Deserialize;
-use std::sync::Arc;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/handing-out", get_post(show, show))
-        .route("/handing-out/find", get_post(found, found))
-        .route("/handing-out/{id}", get_post(ask, issue))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/handing-out", CLERKS, get_post(show, show))
+        .route("/handing-out/find", CLERKS, get_post(found, found))
+        .route("/handing-out/{id}", CLERKS, get_post(ask, issue))
 }
 
 /// The page size of the list. It is small because each row's case is fetched in full for its phone number.
@@ -67,7 +48,6 @@ async fn show(
     Query(work): Query<papers::WorkPage>,
     Form(ask): Form<ListQuery>,
 ) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let typed = ask.find.trim();
     let body = if typed.is_empty() {
@@ -93,7 +73,6 @@ async fn show(
 
 /// Renders the search results while the user types, or all ready cases if the box is empty.
 async fn found(signed: SignedIn, Form(ask): Form<ListQuery>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     match ask.find.trim() {
         "" => ready(&signed, "").await,
         typed => results(&signed, &find(&signed, typed).await?).await,
@@ -134,10 +113,10 @@ async fn table(signed: &SignedIn, cases: &[CaseSummary]) -> PageResult<Markup> {
     let (cases, titles) = tokio::try_join!(cases, Titles::load(signed))?;
     Ok(html! {
         table.cases {
-            thead { tr {
-                th { (l.t("Заявитель", "Applicant")) } th { (l.t("Телефон", "Telephone")) } th { (l.t("Услуга", "Service")) }
-                th { (l.t("Дело", "Case")) } th { (l.t("Готово с", "Ready since")) } th { span.unseen { (l.t("Действия", "Actions")) } }
-            } }
+            (columns(l, &[
+                Column::Text("Заявитель", "Applicant"), Column::Text("Телефон", "Telephone"), Column::Text("Услуга", "Service"),
+                Column::Text("Дело", "Case"), Column::Text("Готово с", "Ready since"), Column::Actions,
+            ]))
             tbody { @for case in &cases {
                 @let first = case.applicants.first();
                 @let telephone = first.into_iter().flat_map(|one| recipients(l, one)).map(|comer| comer.phone).find(|phone| !phone.is_empty());
@@ -150,7 +129,7 @@ async fn table(signed: &SignedIn, cases: &[CaseSummary]) -> PageResult<Markup> {
                         td {
                             (time::date(made_ready(case).and_then(|step| step.time.as_ref()), offset))
                             @if !case.keep_until.is_empty() { br; small { (l.t("хранить до", "keep until")) " " (time::day(&case.keep_until)) } }
-                            @if case.storage_over { " " span.tag.late { (l.t("срок хранения истёк", "kept for its term")) } }
+                            @if case.storage_over { " " (Tag::Late.of(l.t("срок хранения истёк", "kept for its term"))) }
                         }
                         td.actions { @if region::blocks(signed, case, "issue") { (l.t("не в этом офисе", "not in this office")) } @else { a.button.small href=(format!("/handing-out/{}", case.case_id)) { (l.t("Выдать", "Hand out")) } } }
                     } @else {
@@ -219,7 +198,6 @@ fn package(l: Language, case: &v1::Case, catalogue: &Catalogue, place: &str) -> 
 }
 
 async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let (l, case) = (signed.l, case(&signed, &id).await?);
     if !is_ready(case.state()) {
         // The case was handed out in the meantime or is not ready yet. Its page shows which.
@@ -256,7 +234,7 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
                             @for one in batch.iter().filter(|one| is_pending(one.state())) {
                                 label.one {
                                     input type="checkbox" name={ "with." (one.case_id) } value="1" checked[is_ready(one.state())] disabled[!is_ready(one.state())];
-                                    (one.object) @if one.refused { " " span.tag.late { (l.t("отказ", "refused")) } } " " small { (labels::number(&one.number)) " · " (labels::case(l, one.state())) }
+                                    (one.object) @if one.refused { " " (Tag::Late.of(l.t("отказ", "refused"))) } " " small { (labels::number(&one.number)) " · " (labels::case(l, one.state())) }
                                 }
                             }
                         }
@@ -288,7 +266,6 @@ struct HandOutForm {
 }
 
 async fn issue(signed: SignedIn, Path(id): Path<String>, Form(form): Form<HandOutForm>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let today = time::today(signed.office()?.utc_offset_minutes);
     let case = case(&signed, &id).await?;
@@ -327,7 +304,7 @@ async fn issue(signed: SignedIn, Path(id): Path<String>, Form(form): Form<HandOu
             .filter_map(|name| Some(name.strip_prefix("with.")?.to_owned()))
             .collect(),
         returned: form.others.get("rest").map(|rest| v1::ReturnedPapers {
-            documents: papers::ticked(&form.others),
+            documents: papers::ticked(form.others.keys()),
             rest_kept: rest == "kept",
         }),
         needed: String::new(),

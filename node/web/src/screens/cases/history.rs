@@ -1,13 +1,8 @@
 //! A case's history in the staff's own terms, newest event first (R-C2).
 
 use super::{applicant::Label, catalogue::Catalogue, internal};
-use crate::{
-    error::PageResult,
-    ui::{Language, labels, time},
-    visit::SignedIn,
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState, Route};
+use crate::prelude::*;
+use okno_client::v1::{CaseState, Route};
 use std::collections::BTreeMap;
 
 /// Fetches a case's whole history, oldest first. Returns `None` if the office is offline, because its server

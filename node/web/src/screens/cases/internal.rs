@@ -1,36 +1,20 @@
 //! Internal requests to a unit, the head, an officer or the applicant (R-C11): sending one, and the list of an
 //! office's open ones. The answer is entered like that of an interagency request.
 
-use super::{CASE_ROLES, catalogue::Catalogue, people, steps::explain_conflict};
-use crate::screens::lists::every;
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, post},
-    screens::names,
-    server::App,
-    ui::{
-        Language, labels, page,
-        parts::{Field, choice, empty_message, field, note},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Form, Router,
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, AddresseeKind, DayKind, advance_case_request::Step};
-use serde::Deserialize;
-use std::{collections::BTreeMap, sync::Arc};
+use super::{catalogue::Catalogue, people, steps::explain_conflict};
+use crate::{prelude::*, screens::names};
+use okno_client::v1::{AddresseeKind, DayKind, advance_case_request::Step};
+use std::collections::BTreeMap;
 
 /// The beginning of the value that chooses an officer. The officer's id follows.
 const OFFICER: &str = "officer:";
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/internal", post(send)).route("/requests/internal", get(list))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}/internal", CLERKS, post(send)).route(
+        "/requests/internal",
+        CLERKS,
+        get(list),
+    )
 }
 
 fn addressee<'a>(l: Language, to: &'a v1::Addressee, people: &'a BTreeMap<String, String>) -> &'a str {
@@ -57,7 +41,7 @@ pub fn due(l: Language, one: &v1::InteragencyRequest, offset: i32) -> Markup {
     html! {
         @if !one.due.is_empty() {
             span.date { (l.t("до ", "by ")) (time::day(&one.due)) }
-            @if one.due < time::today(offset).to_string() { " " span.tag.late { (l.t("просрочено", "overdue")) } }
+            @if one.due < time::today(offset).to_string() { " " (Tag::Late.of(l.t("просрочено", "overdue"))) }
         }
     }
 }
@@ -67,7 +51,7 @@ pub async fn fields(signed: &SignedIn, office: &str) -> PageResult<Markup> {
         (signed.l, every!(signed.call, ListPeopleRequest { office: office.to_owned() }, people));
     let mut officers: Vec<_> = people
         .iter()
-        .filter(|one| ["officer", "head"].contains(&one.role.as_str()))
+        .filter(|one| is_among(&one.role, CLERKS))
         .map(|one| (format!("{OFFICER}{}", one.person_id), one.name.as_str()))
         .collect();
     officers.sort_by_key(|(_, name)| *name);
@@ -128,7 +112,6 @@ impl Asked {
 }
 
 async fn send(signed: SignedIn, Path(id): Path<String>, Form(asked): Form<Asked>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let step = Some(Step::RequestInteragency(asked.step(signed.l)?));
     let request = v1::AdvanceCaseRequest { meta: forms::meta(&asked.request, 0), case_id: id.clone(), step };
     signed.call(request).await.map_err(|error| explain_conflict(signed.l, error))?;
@@ -136,14 +119,13 @@ async fn send(signed: SignedIn, Path(id): Path<String>, Form(asked): Form<Asked>
 }
 
 async fn list(signed: SignedIn) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, signed.office()?);
     let request = v1::ListInternalRequestsRequest { read: None, office: office.code.clone() };
     let (found, services) = tokio::try_join!(signed.call(request), names::service_titles(&signed.visit))?;
     let people = people(&signed, &office.code).await;
     let is_mine = |to: &v1::Addressee| match to.kind() {
         AddresseeKind::Officer => to.name == signed.me.id,
-        kind => kind == AddresseeKind::Head && signed.is("head"),
+        kind => kind == AddresseeKind::Head && signed.is(Role::Head),
     };
     let title = l.t("Внутренние запросы без ответа", "Internal requests without an answer");
     let content = html! {
@@ -151,13 +133,16 @@ async fn list(signed: SignedIn) -> PageResult<Markup> {
         p.subject { (l.t("Ответ вносится на странице дела.", "The answer is entered on the case's page.")) }
         @if found.requests.is_empty() { (empty_message(l.t("Таких запросов нет.", "There are none."))) } @else {
             table #waiting {
-                thead { tr { th { (l.t("Дело", "Case")) } th { (l.t("Кому", "To")) } th { (l.t("Что нужно", "What is needed")) } th { (l.t("Срок", "Due")) } } }
+                (columns(l, &[
+                    Column::Text("Дело", "Case"), Column::Text("Кому", "To"), Column::Text("Что нужно", "What is needed"),
+                    Column::Text("Срок", "Due"),
+                ]))
                 tbody { @for one in &found.requests { @if let (Some(case), Some(asked)) = (&one.case, &one.request) { tr {
                     th scope="row" {
                         a href=(format!("/cases/{}", case.case_id)) { span.unseen { (l.t("Дело ", "Case ")) } (labels::number(&case.number)) }
                         br; small { (names::named(&services, &case.service)) }
                     }
-                    td { @if let Some(to) = &asked.addressee { (addressee(l, to, &people)) @if is_mine(to) { " " span.tag { (l.t("вам", "you")) } } } }
+                    td { @if let Some(to) = &asked.addressee { (addressee(l, to, &people)) @if is_mine(to) { " " (Tag::Plain.of(l.t("вам", "you"))) } } }
                     td { (asked.subject) }
                     td { (due(l, asked, office.utc_offset_minutes)) }
                 } } } }

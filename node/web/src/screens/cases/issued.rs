@@ -1,26 +1,12 @@
 //! The hand-out receipt (расписка о выдаче): what was handed out, to whom, when and by whom, with room for
 //! signatures. It can be reprinted.
 
-use super::{CASE_ROLES, applicant, case, catalogue::Titles, handing_out::is_ready, list::list_page};
-use crate::{
-    error::{PageResult, optional},
-    routing::get,
-    screens::prints,
-    server::App,
-    ui::page,
-    visit::SignedIn,
-};
-use axum::{
-    Router,
-    extract::{Path, Query},
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, case_filter::By};
-use serde::Deserialize;
-use std::sync::Arc;
+use super::{applicant, case, catalogue::Titles, handing_out::is_ready, list::list_page};
+use crate::{prelude::*, screens::prints};
+use okno_client::v1::case_filter::By;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/issued", get(show))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}/issued", CLERKS, get(show))
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -56,7 +42,6 @@ async fn show(
     Path(id): Path<String>,
     Query(query): Query<PrintQuery>,
 ) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let (case, titles) = tokio::try_join!(case(&signed, &id), Titles::load(&signed))?;
     let sheet = prints::stored_sheet(&signed, &id, "issue", !query.print.is_empty());

@@ -2,31 +2,21 @@
 
 use super::find::{SearchResults, find, search_box};
 use crate::{
-    error::PageResult,
-    routing::get_post,
+    prelude::*,
     screens::{
         names,
         work::{self, CaseTable, Filter},
     },
-    server::App,
-    ui::{Language, page, time},
-    visit::SignedIn,
 };
-use axum::{
-    Form, Router,
-    extract::Query,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState, case_filter::By};
-use serde::Deserialize;
-use std::sync::Arc;
+use okno_client::v1::{CaseState, case_filter::By};
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases", get_post(show, show)).route("/cases/find", get_post(found, found))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases", CASE_READERS, get_post(show, show)).route(
+        "/cases/find",
+        CASE_READERS,
+        get_post(found, found),
+    )
 }
-
-const ROLES: &[&str] = &["officer", "head", "director"];
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
@@ -39,7 +29,6 @@ pub struct ListQuery {
 }
 
 async fn show(signed: SignedIn, Query(filter): Query<Filter>, Form(query): Form<ListQuery>) -> PageResult {
-    signed.require_role(ROLES)?;
     let l = signed.l;
     let typed = query.find.trim();
     let body = if typed.is_empty() {
@@ -55,7 +44,7 @@ async fn show(signed: SignedIn, Query(filter): Query<Filter>, Form(query): Form<
     let content = html! {
         h1 { (title) }
         (search_box(l, "/cases", typed))
-        @if signed.is("director") {
+        @if signed.is(Role::Director) {
             p.subject { (l.t("По фамилии и телефону дела ищут только сотрудники офисов.", "Only the staff of offices search by name and telephone.")) }
         }
         div #found { (body) }
@@ -65,7 +54,6 @@ async fn show(signed: SignedIn, Query(filter): Query<Filter>, Form(query): Form<
 
 /// Renders the search results while the user types, or the default list if the box is empty.
 async fn found(signed: SignedIn, Form(query): Form<ListQuery>) -> PageResult<Markup> {
-    signed.require_role(ROLES)?;
     match query.find.trim() {
         "" => work::filtered(&signed, Filter::default(), "").await,
         typed => results(&signed, &find(&signed, typed).await?).await,
@@ -96,7 +84,7 @@ pub async fn list_page(
         ..Default::default()
     };
     match signed.call(request.clone()).await {
-        Err(error) if error.is("PAGE_TOKEN_STALE") => {
+        Err(error) if error.is(reason::PAGE_TOKEN_STALE) => {
             signed.call(v1::ListCasesRequest { page_token: String::new(), ..request }).await
         }
         answer => answer,
@@ -124,9 +112,9 @@ pub fn due(l: Language, state: CaseState, deadline: Option<&v1::Deadline>, today
             span.date { (time::day(&deadline.date)) }
             @if runs {
                 // ISO dates compare chronologically as strings.
-                @if deadline.passed || deadline.date.as_str() < today { " " span.tag.late { (l.t("просрочено", "overdue")) } }
-                @else if deadline.date == today { " " span.tag.soon { (l.t("сегодня", "today")) } }
-                @else if deadline.near { " " span.tag.soon { (l.t("скоро", "soon")) } }
+                @if deadline.passed || deadline.date.as_str() < today { " " (Tag::Late.of(l.t("просрочено", "overdue"))) }
+                @else if deadline.date == today { " " (Tag::Soon.of(l.t("сегодня", "today"))) }
+                @else if deadline.near { " " (Tag::Soon.of(l.t("скоро", "soon"))) }
             }
         }
     }

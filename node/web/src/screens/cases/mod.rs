@@ -24,13 +24,11 @@ mod steps;
 
 pub use page::title;
 
-use crate::{error::PageResult, server::App, visit::SignedIn};
-use axum::Router;
-use okno_client::v1;
-use std::{collections::BTreeMap, sync::Arc};
+use crate::prelude::*;
+use std::collections::BTreeMap;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
+pub fn routes() -> Pages {
+    Pages::new()
         .merge(list::routes())
         .merge(page::routes())
         .merge(steps::routes())
@@ -45,9 +43,6 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(issued::routes())
 }
 
-/// The roles that may work with cases through these pages.
-pub const CASE_ROLES: &[&str] = &["officer", "head"];
-
 pub async fn case(signed: &SignedIn, id: &str) -> PageResult<v1::Case> {
     let answer = signed.call(v1::GetCaseRequest { case_id: id.to_owned(), ..Default::default() }).await?;
     Ok(answer.case.unwrap_or_default())
@@ -56,7 +51,7 @@ pub async fn case(signed: &SignedIn, id: &str) -> PageResult<v1::Case> {
 /// Takes a step with all that it means for other cases. A node of the previous release can take it only for one case.
 pub async fn take_step(signed: &SignedIn, request: v1::TakeStepRequest) -> PageResult<()> {
     match signed.call(request.clone()).await {
-        Err(error) if error.is("METHOD_UNKNOWN") && request.with_case_ids.is_empty() => signed
+        Err(error) if error.is(reason::METHOD_UNKNOWN) && request.with_case_ids.is_empty() => signed
             .call(v1::AdvanceCaseRequest { meta: request.meta, ..request.advance.unwrap_or_default() })
             .await
             .map(drop),

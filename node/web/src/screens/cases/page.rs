@@ -1,34 +1,27 @@
 //! The page of a single case: the parties, the history and the next step on top, and the rest in tabs.
 
 use super::{
-    CASE_ROLES, answers, case, catalogue::Catalogue, documents, fee, history, internal, list::due, offset,
-    parties, people, steps,
+    answers, case, catalogue::Catalogue, documents, fee, history, internal, list::due, offset, parties,
+    people, steps,
 };
 use crate::{
-    error::{PageResult, optional},
-    routing::get,
+    prelude::*,
     screens::{
         complex, corrections, handover, names, notices, prints, region,
         registers::{guides, requests::describe_delivery},
         requests::{self as asks, Requests},
         scans, signing, work,
     },
-    server::App,
     ui::{
-        Language, labels, page,
-        parts::{action_form, note, offline_section},
+        parts::offline_section,
         tabs::{Tab, tabs},
-        time,
     },
-    visit::SignedIn,
 };
-use axum::{Router, extract::Path};
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseOutcome, CaseState, FeeStatus, Route};
-use std::{collections::BTreeMap, sync::Arc};
+use okno_client::v1::{CaseOutcome, CaseState, FeeStatus, Route};
+use std::collections::BTreeMap;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}", get(show))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}", CASE_READERS, get(show))
 }
 
 /// Returns the heading that names a case.
@@ -58,10 +51,7 @@ async fn name_outsiders(
 
 async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
     // The director reads every case and takes no step.
-    let editable = !signed.is("director");
-    if editable {
-        signed.require_role(CASE_ROLES)?;
-    }
+    let editable = !signed.is(Role::Director);
     let l = signed.l;
     let (case, events) = tokio::try_join!(case(&signed, &id), history::events(&signed, &id))?;
     let (catalogue, mut people) = tokio::join!(Catalogue::of(&signed, &case), people(&signed, &case.office));
@@ -307,7 +297,7 @@ fn facts(
             }
             @if !case.transfer_due.is_empty() && case.returned.is_none() && matches!(case.state(), CaseState::Accepted | CaseState::Interagency) {
                 dt { (l.t("Передать до", "Pass on by")) }
-                dd #transfer-due { (time::day(&case.transfer_due)) @if case.transfer_due < today { " " span.tag.late { (l.t("просрочено", "overdue")) } } }
+                dd #transfer-due { (time::day(&case.transfer_due)) @if case.transfer_due < today { " " (Tag::Late.of(l.t("просрочено", "overdue"))) } }
             }
             @if let Some(deadline) = &case.authority_deadline {
                 dt { (if labels::centre_decides(case.route()) { l.t("Решить до", "Decide by") } else { l.t("У ведомства до", "Authority until") }) } dd { (time::day(&deadline.date)) }
@@ -326,7 +316,7 @@ fn facts(
             @if !case.reason.is_empty() { dt { (l.t("Причина", "Reason")) } dd { (case.reason) } }
             @if !case.received_by.is_empty() { dt { (l.t("Кто получил", "Received by")) } dd { (case.received_by) } }
             dt { (l.t("Ведёт", "Officer")) } dd #officer { @if case.officer.is_empty() { (l.t("никто", "nobody")) } @else { (name(&case.officer)) } }
-            @if case.fee.as_ref().is_some_and(|fee| fee.status() == FeeStatus::Due) && documents::accepts_documents(case.state()) { dt { (l.t("Пошлина", "Fee")) } dd { span.tag.late { (l.t("не оплачена", "not paid")) } } }
+            @if case.fee.as_ref().is_some_and(|fee| fee.status() == FeeStatus::Due) && documents::accepts_documents(case.state()) { dt { (l.t("Пошлина", "Fee")) } dd { (Tag::Late.of(l.t("не оплачена", "not paid"))) } }
             @if !case.old_number.is_empty() { dt { (l.t("Прежний номер", "Former number")) } dd #old-number { (case.old_number) } }
             @if !case.note.is_empty() { dt { (l.t("Заметка", "Note")) } dd { (case.note) } }
         }
@@ -340,7 +330,7 @@ fn take_over(signed: &SignedIn, case: &v1::Case) -> Markup {
         @if !over && case.officer != signed.me.id {
             (action_form(&format!("/cases/{}/take-over", case.case_id), l.t("Взять дело себе", "Take the case over"), "", "small", html! {}))
         }
-        @if !over && signed.is("head") && signed.has_editions() && !signed.visit.is_offline() {
+        @if !over && signed.is(Role::Head) && signed.has_editions() && !signed.visit.is_offline() {
             p.unprinted { a href="#assign" { (l.t("Выбрать исполнителя", "Choose the officer")) } }
         }
     }
@@ -362,7 +352,10 @@ fn requests(
             section #requests.panel {
                 h2 { (if others.iter().any(|one| one.addressee.is_some()) { l.t("Запросы", "Requests") } else { l.t("Межведомственные запросы", "Interagency requests") }) }
                 table {
-                    thead { tr { th { "№" } th { (l.t("Куда", "To")) } th { (l.t("О чём", "About")) } th { (l.t("Отправлен", "Sent")) } th { (l.t("Ответ", "Answer")) } } }
+                    (columns(l, &[
+                        Column::Text("№", "№"), Column::Text("Куда", "To"), Column::Text("О чём", "About"),
+                        Column::Text("Отправлен", "Sent"), Column::Text("Ответ", "Answer"),
+                    ]))
                     tbody { @for one in others {
                         tr {
                             th scope="row" { (one.number) }
@@ -370,8 +363,8 @@ fn requests(
                             td { (one.subject) }
                             td { (describe_delivery(l, one.sent_by.as_ref(), false, &history::moment(case, one.sent_at.as_ref(), offset))) }
                             td {
-                                @if one.answered_at.is_none() { span.tag.soon { (l.t("ждём", "awaited")) } " " (internal::due(l, one, offset)) }
-                                @else if one.answer == "withdrawn" { span.tag { (l.t("отозван", "withdrawn")) } }
+                                @if one.answered_at.is_none() { (Tag::Soon.of(l.t("ждём", "awaited"))) " " (internal::due(l, one, offset)) }
+                                @else if one.answer == "withdrawn" { (Tag::Plain.of(l.t("отозван", "withdrawn"))) }
                                 @else { (one.answer) br; small { (describe_delivery(l, one.answered_by.as_ref(), true, &time::moment(one.answered_at.as_ref(), offset))) } }
                             }
                         }

@@ -1,31 +1,18 @@
 //! Where a case's papers are, in the same words for every reader, and the forms that move them.
 
-use super::CASE_ROLES;
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::post,
+    prelude::*,
     screens::{prints, region},
-    server::App,
-    ui::{
-        Language, labels, page,
-        parts::{Field, choice, field, request},
-    },
-    visit::{LEDGERS_LEVEL, SignedIn},
+    visit::LEDGERS_LEVEL,
 };
-use axum::{Form, Router, extract::Path, response::Redirect};
-use maud::{Markup, html};
-use okno_client::v1::{self, PaperHolder};
-use std::{collections::BTreeMap, sync::Arc};
+use okno_client::v1::PaperHolder;
 
-type Posted = BTreeMap<String, String>;
-
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/cases/{id}/papers", post(record))
-        .route("/cases/{id}/papers/recall", post(recall))
-        .route("/cases/{id}/papers/misprint", post(return_result))
-        .route("/cases/{id}/papers/act", crate::routing::get(act))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/cases/{id}/papers", CLERKS, post(record))
+        .route("/cases/{id}/papers/recall", CLERKS, post(recall))
+        .route("/cases/{id}/papers/misprint", CLERKS, post(return_result))
+        .route("/cases/{id}/papers/act", CLERKS, crate::routing::get(act))
 }
 
 fn place(l: Language, holder: PaperHolder) -> &'static str {
@@ -75,8 +62,8 @@ pub fn boxes<'a>(
     }
 }
 
-pub fn ticked(form: &Posted) -> Vec<u32> {
-    form.keys().filter_map(|name| name.strip_prefix("paper.")?.parse().ok()).collect()
+pub fn ticked<'a>(names: impl Iterator<Item = &'a String>) -> Vec<u32> {
+    names.filter_map(|name| name.strip_prefix("paper.")?.parse().ok()).collect()
 }
 
 fn move_form(l: Language, case: &v1::Case, owed: &v1::Obligations, seen: u32) -> Markup {
@@ -172,7 +159,7 @@ pub async fn work_list(signed: &SignedIn, to_send: bool, token: &str) -> PageRes
             section #paper-work {
                 h2 { (if to_send { l.t("Дослать в ведомство", "To send after their sets") } else { l.t("Вернуть заявителям", "To return to applicants") }) }
                 table {
-                    thead { tr { th { (l.t("Дело", "Case")) } th { (l.t("Заявитель", "Applicant")) } th { (l.t("Документы", "Papers")) } } }
+                    (columns(l, &[Column::Text("Дело", "Case"), Column::Text("Заявитель", "Applicant"), Column::Text("Документы", "Papers")]))
                     tbody { @for case in &found.cases { tr {
                         th scope="row" { a href={ "/cases/" (case.case_id) "#papers" } { (labels::number(&case.number)) } }
                         td { (case.applicant) }
@@ -192,31 +179,23 @@ pub struct WorkPage {
     pub papers: String,
 }
 
-fn text(form: &Posted, name: &str) -> String {
-    form.get(name).cloned().unwrap_or_default()
-}
-
-async fn record(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Posted>) -> PageResult<Redirect> {
-    signed.require_role(CASE_ROLES)?;
-    let (meta, to) = (
-        forms::meta(&text(&form, "request"), 0),
-        PaperHolder::from_str_name(&text(&form, "holder")).unwrap_or_default().into(),
-    );
+async fn record(signed: SignedIn, Path(id): Path<String>, form: Posted) -> PageResult<Redirect> {
+    let (meta, to) =
+        (form.meta(), PaperHolder::from_str_name(&form.text("holder")).unwrap_or_default().into());
     signed
         .call(v1::MovePapersRequest {
             meta,
             case_id: id.clone(),
-            papers: ticked(&form),
+            papers: ticked(form.0.iter().map(|(name, _)| name)),
             to,
-            note: text(&form, "taker"),
-            seen_moves: text(&form, "seen").parse().ok(),
+            note: form.text("taker"),
+            seen_moves: form.text("seen").parse().ok(),
         })
         .await?;
     Ok(Redirect::to(&format!("/cases/{id}/papers/act")))
 }
 
 async fn act(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let (l, sheet) = (signed.l, prints::stored_sheet(&signed, &id, "papers", true).await?);
     let title = l.t("Акт передачи документов", "Act of the move");
     let content = html! {
@@ -227,37 +206,27 @@ async fn act(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
     Ok(page::full(&signed, title, content))
 }
 
-async fn recall(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Posted>) -> PageResult<Redirect> {
-    signed.require_role(CASE_ROLES)?;
+async fn recall(signed: SignedIn, Path(id): Path<String>, form: Posted) -> PageResult<Redirect> {
     signed
-        .call(v1::RecallPapersRequest {
-            meta: forms::meta(&text(&form, "request"), 0),
-            case_id: id.clone(),
-            reason: text(&form, "recall"),
-        })
+        .call(v1::RecallPapersRequest { meta: form.meta(), case_id: id.clone(), reason: form.text("recall") })
         .await?;
     Ok(Redirect::to(&format!("/cases/{id}#papers")))
 }
 
-async fn return_result(
-    signed: SignedIn,
-    Path(id): Path<String>,
-    Form(form): Form<Posted>,
-) -> PageResult<Redirect> {
-    signed.require_role(CASE_ROLES)?;
+async fn return_result(signed: SignedIn, Path(id): Path<String>, form: Posted) -> PageResult<Redirect> {
     let invalid = |_| {
         PageError::new(signed.l, "")
             .with_field("days", signed.l.t("Число дней, например 5", "A number of days, such as 5"))
     };
     let term = Some(v1::Term {
-        days: text(&form, "days").trim().parse().map_err(invalid)?,
+        days: form.text("days").trim().parse().map_err(invalid)?,
         kind: v1::DayKind::Working.into(),
     });
     signed
         .call(v1::ReturnResultRequest {
-            meta: forms::meta(&text(&form, "request"), 0),
+            meta: form.meta(),
             case_id: id.clone(),
-            reason: text(&form, "misprint"),
+            reason: form.text("misprint"),
             term,
         })
         .await?;

@@ -1,10 +1,8 @@
 //! The parties on a case's page: a summary that is always in view, and their full details.
 
 use super::{applicant, catalogue::Catalogue, documents::accepts_documents, recipient};
-use crate::{screens::reception::people::written_phone, ui::Language};
+use crate::{prelude::*, screens::reception::people::written_phone};
 use jiff::civil::Date;
-use maud::{Markup, html};
-use okno_client::v1;
 
 pub fn summary(l: Language, case: &v1::Case, catalogue: &Catalogue, today: Date, editable: bool) -> Markup {
     html! {

@@ -2,19 +2,12 @@
 
 use super::applicant::{self, Label, Recipient};
 use crate::{
-    error::{PageError, PageResult},
+    prelude::*,
     screens::reception::people::{capacity, mismatch},
-    ui::{
-        Language,
-        parts::{Field, choice, field},
-        time,
-    },
 };
 use jiff::{ToSpan, civil::Date};
-use maud::{Markup, html};
 use okno_application::typed::{self, DateFault};
-use okno_client::v1::{self, RepresentationBasis as Basis, applicant::Kind};
-use serde::Deserialize;
+use okno_client::v1::{RepresentationBasis as Basis, applicant::Kind};
 
 /// The capacities of a representative: the form's value and label, and the words before the document's number.
 const BASES: [(Basis, &str, Label, Label); 4] = [

@@ -1,31 +1,26 @@
 //! Tells an officer what else a saved change has caused.
 
-use crate::{
-    ui::{Language, page, parts::note},
-    visit::SignedIn,
-};
-use axum::response::{IntoResponse, Redirect, Response};
-use maud::html;
+use crate::prelude::*;
 
 fn wording(l: Language, warning: &str) -> Option<&'static str> {
     Some(match warning.split(' ').next()? {
-        "DETAILS_INHERITED" => l.t(
+        reason::DETAILS_INHERITED => l.t(
             "У нового участника остались документ, дата рождения или контакты прежнего. Исправьте их, если они не его.",
             "The new party has the old one's document, date of birth or contacts. Correct them unless they are its own.",
         ),
-        "PAYMENT_REUSED" => l.t(
+        reason::PAYMENT_REUSED => l.t(
             "Этот платёж уже записан в другом деле. Проверьте, что его хватает на оба. Если он общий, впишите всю его сумму и долю каждого дела.",
             "Another case has this payment too. Check that it covers both.",
         ),
-        "EXEMPTION_REMOVED" => l.t(
+        reason::EXEMPTION_REMOVED => l.t(
             "Плательщик сменился, поэтому льгота снята.",
             "The payer has changed, so the exemption was removed.",
         ),
-        "PAYER_CHANGED" => l.t(
+        reason::PAYER_CHANGED => l.t(
             "Плательщик сменился, а в деле записан прежний платёж. Проверьте его на вкладке «Пошлина».",
             "The payer has changed, and the case keeps the earlier payment. Check it on the Fee tab.",
         ),
-        "PARTY_REPLACED" => l.t(
+        reason::PARTY_REPLACED => l.t(
             "Участник сменился. Выберите уведомления заново. В заявлении остались прежние ответы: исправьте их, прежде чем печатать.",
             "A party has changed. Choose the notices again. The application still has the earlier answers: correct them before you print it.",
         ),

@@ -1,17 +1,8 @@
 //! The input fields of each step of a case, and their conversion into the API's step.
 
 use super::{applicant, catalogue::Catalogue, internal};
-use crate::{
-    error::{PageError, PageResult},
-    screens::registers::requests,
-    ui::{
-        Language, labels,
-        parts::{Field, choice, field},
-    },
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, DayKind, DocumentNeed, advance_case_request::Step};
-use serde::Deserialize;
+use crate::{prelude::*, screens::registers::requests};
+use okno_client::v1::{DayKind, DocumentNeed, advance_case_request::Step};
 use std::collections::BTreeMap;
 
 /// Renders a closed list of grounds to tick.

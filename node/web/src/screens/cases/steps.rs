@@ -5,7 +5,7 @@
 //! The cluster says which steps the route allows (`Case.next_steps`; docs/administrator/case-states.md).
 
 use super::{
-    CASE_ROLES, applicant, case,
+    applicant, case,
     catalogue::Catalogue,
     history, internal,
     page::title,
@@ -13,32 +13,19 @@ use super::{
     step_forms::{self, Fields},
 };
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get_post, post},
+    prelude::*,
     screens::{complex, region, registers::requests},
-    server::App,
-    ui::{Language, labels, page, parts::request},
-    visit::SignedIn,
-};
-use crate::{
-    ui::parts::{Field, field},
     visit::LEDGERS_LEVEL,
 };
-use axum::{
-    Form, Router,
-    extract::{Path, RawForm},
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, Route};
-use serde::Deserialize;
-use std::sync::Arc;
+use axum::extract::RawForm;
+use okno_client::v1::Route;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/cases/{id}/steps/{step}", get_post(confirm, advance))
-        .route("/cases/{id}/take-over", post(take_over))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}/steps/{step}", CLERKS, get_post(confirm, advance)).route(
+        "/cases/{id}/take-over",
+        CLERKS,
+        post(take_over),
+    )
 }
 
 /// The steps that move a case forward. The first one that is possible is the usual one.
@@ -207,7 +194,6 @@ fn consequence(l: Language, step: &str) -> &'static str {
 
 /// Shows which case a step concerns and what follows from it, with the step's fields.
 async fn confirm(signed: SignedIn, Path((id, step)): Path<(String, String)>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let (l, back, step) = (signed.l, format!("/cases/{id}"), step.as_str());
     let case = case(&signed, &id).await?;
     let (catalogue, people) = tokio::join!(Catalogue::of(&signed, &case), people(&signed, &case.office));
@@ -252,7 +238,6 @@ async fn advance(
     Path((id, step)): Path<(String, String)>,
     RawForm(body): RawForm,
 ) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let unreadable = |_| {
         PageError::new(
             signed.l,
@@ -283,7 +268,7 @@ async fn advance(
 
 /// Rewords the refusal of a step that is no longer possible because a colleague changed the case first.
 pub fn explain_conflict(l: Language, mut error: PageError) -> PageError {
-    if error.is("CASE_STEP_IMPOSSIBLE")
+    if error.is(reason::CASE_STEP_IMPOSSIBLE)
         && let Some(state) = error.details.get("state")
     {
         let now = history::state_label(l, state);
@@ -301,7 +286,6 @@ struct TakeOver {
 }
 
 async fn take_over(signed: SignedIn, Path(id): Path<String>, Form(form): Form<TakeOver>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     signed.call(v1::TakeOverCaseRequest { meta: forms::meta(&form.request, 0), case_id: id.clone() }).await?;
     Ok(Redirect::to(&format!("/cases/{id}")).into_response())
 }

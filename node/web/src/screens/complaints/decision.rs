@@ -5,19 +5,10 @@ use super::{
     view::{Place, print_link},
 };
 use crate::{
-    error::PageResult,
-    forms,
-    screens::registers::{FormPairs, attach_to_field, text_area},
-    ui::{
-        Language,
-        parts::{Field, field, note, request},
-        time,
-    },
-    visit::SignedIn,
+    prelude::*,
+    screens::registers::{attach_to_field, text_area},
 };
-use axum::{Form, extract::Path, response::Redirect};
-use maud::{Markup, html};
-use okno_client::v1::{self, ComplaintRecipient as Recipient};
+use okno_client::v1::ComplaintRecipient as Recipient;
 use uuid::Uuid;
 
 const UPHELD: &[Outcome] = &[Outcome::Upheld, Outcome::PartlyUpheld];
@@ -125,7 +116,7 @@ pub fn section(
                 p { (print_link(&one.complaint_id, "answer", l.t("Напечатать ответ", "Print the answer"))) }
                 @if one.sent_on.is_empty() { (unsent(signed, one)) }
                 @else if one.answer_deadline.as_ref().is_some_and(|deadline| deadline.passed) { (note(l, false, l.t("Ответ отправлен позже срока.", "The answer was sent late."))) }
-            } @else if !signed.is("officer") || one.recipient() != Recipient::Unspecified {
+            } @else if !signed.is(Role::Officer) || one.recipient() != Recipient::Unspecified {
                 (deciding(signed, one, revoked.unwrap_or(one), place))
             } @else {
                 (note(l, true, l.t("Жалоба зарегистрирована. Решение записывает руководитель офиса.", "The complaint is registered. The head of the office records the decision.")))
@@ -134,22 +125,19 @@ pub fn section(
     }
 }
 
-pub async fn end(
-    signed: SignedIn,
-    Path(id): Path<Uuid>,
-    Form(form): Form<FormPairs>,
-) -> PageResult<Redirect> {
+pub async fn end(signed: SignedIn, Path(id): Path<Uuid>, form: Posted) -> PageResult<Redirect> {
     let outcome = Outcome::try_from(form.number::<i32>("outcome")).unwrap_or_default();
     // For other outcomes the field is hidden, so ignore whatever was typed into it.
-    let only_for =
-        |outcomes: &[Outcome], name| if outcomes.contains(&outcome) { form.get(name) } else { String::new() };
+    let only_for = |outcomes: &[Outcome], name| {
+        if outcomes.contains(&outcome) { form.text(name) } else { String::new() }
+    };
     let end = v1::EndComplaintRequest {
-        meta: forms::meta(&form.get("request"), 0),
+        meta: form.meta(),
         complaint_id: id.to_string(),
         outcome: outcome.into(),
-        answer: form.get("answer"),
-        reference: form.get("reference"),
-        ended_on: form.get("ended_on"),
+        answer: form.text("answer"),
+        reference: form.text("reference"),
+        ended_on: form.text("ended_on"),
         forwarded_to: only_for(FORWARDED, "forwarded_to"),
         remedy_by: only_for(UPHELD, "remedy_by"),
     };
@@ -157,28 +145,23 @@ pub async fn end(
     Ok(to_page(id))
 }
 
-pub async fn revoke(
-    signed: SignedIn,
-    Path(id): Path<Uuid>,
-    Form(form): Form<FormPairs>,
-) -> PageResult<Redirect> {
-    let meta = forms::meta(&form.get("request"), 0);
-    let revoke =
-        v1::RevokeComplaintDecisionRequest { meta, complaint_id: id.to_string(), reason: form.get("reason") };
+pub async fn revoke(signed: SignedIn, Path(id): Path<Uuid>, form: Posted) -> PageResult<Redirect> {
+    let meta = form.meta();
+    let revoke = v1::RevokeComplaintDecisionRequest {
+        meta,
+        complaint_id: id.to_string(),
+        reason: form.text("reason"),
+    };
     signed.call(revoke).await.map_err(attach_to_field)?;
     Ok(to_page(id))
 }
 
-pub async fn sent(
-    signed: SignedIn,
-    Path(id): Path<Uuid>,
-    Form(form): Form<FormPairs>,
-) -> PageResult<Redirect> {
+pub async fn sent(signed: SignedIn, Path(id): Path<Uuid>, form: Posted) -> PageResult<Redirect> {
     let sent = v1::RecordComplaintAnswerSentRequest {
-        meta: forms::meta(&form.get("request"), 0),
+        meta: form.meta(),
         complaint_id: id.to_string(),
-        means: form.get("means"),
-        sent_on: form.get("sent_on"),
+        means: form.text("means"),
+        sent_on: form.text("sent_on"),
     };
     signed.call(sent).await.map_err(attach_to_field)?;
     Ok(to_page(id))

@@ -2,27 +2,14 @@
 
 use super::{GROUNDS, Outcome, RESPONDENTS, drop_down, load, to_numbered_page};
 use crate::{
-    error::{PageError, PageResult},
-    forms,
+    prelude::*,
     screens::{
         cases,
         reception::people,
-        registers::{CASE_ROLES, FormPairs, attach_to_field, text_area},
+        registers::{attach_to_field, text_area},
     },
-    ui::{
-        page,
-        parts::{Field, field, request},
-        time,
-    },
-    visit::SignedIn,
 };
-use axum::{
-    Form,
-    extract::{Path, Query},
-    response::Redirect,
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, case_filter::By};
+use okno_client::v1::case_filter::By;
 use uuid::Uuid;
 
 /// Renders the fields of a complaint. Once it has ended, only those of the complainant remain.
@@ -63,9 +50,8 @@ async fn applicant_of(signed: &SignedIn, number: &str) -> Option<(String, String
     ))
 }
 
-pub async fn new(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
-    let (l, case_number) = (signed.l, query.get("case"));
+pub async fn new(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+    let (l, case_number) = (signed.l, query.text("case"));
     let (complainant, contact) = applicant_of(&signed, &case_number).await.unwrap_or_default();
     let title = l.t("Новая жалоба", "New complaint");
     let content = html! {
@@ -78,8 +64,7 @@ pub async fn new(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult
     Ok(page::full(&signed, title, content))
 }
 
-pub async fn record(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
-    signed.require_role(CASE_ROLES)?;
+pub async fn record(signed: SignedIn, form: Posted) -> PageResult<Redirect> {
     if form.has("respondent") && form.get("respondent").is_empty() {
         let text = signed
             .l
@@ -87,15 +72,15 @@ pub async fn record(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult
         return Err(PageError::new(signed.l, "").with_field("respondent", text));
     }
     let record = v1::RecordComplaintRequest {
-        meta: forms::meta(&form.get("request"), 0),
+        meta: form.meta(),
         office: signed.office()?.code.clone(),
-        complainant: form.get("complainant"),
-        contact: form.get("contact"),
+        complainant: form.text("complainant"),
+        contact: form.text("contact"),
         ground: form.number("ground"),
-        against: form.get("against"),
-        text: form.get("text"),
-        case: form.get("case"),
-        registered_on: form.get("registered_on"),
+        against: form.text("against"),
+        text: form.text("text"),
+        case: form.text("case"),
+        registered_on: form.text("registered_on"),
         respondent: form.number("respondent"),
     };
     let recorded = signed.call(record).await.map_err(attach_to_field)?;
@@ -122,23 +107,19 @@ pub async fn edit(signed: SignedIn, Path(id): Path<Uuid>) -> PageResult<Markup> 
     Ok(page::full(&signed, &title, content))
 }
 
-pub async fn correct(
-    signed: SignedIn,
-    Path(id): Path<Uuid>,
-    Form(form): Form<FormPairs>,
-) -> PageResult<Redirect> {
-    let sent = |name| form.has(name).then(|| form.get(name));
+pub async fn correct(signed: SignedIn, Path(id): Path<Uuid>, form: Posted) -> PageResult<Redirect> {
+    let sent = |name| form.has(name).then(|| form.text(name));
     let correct = v1::CorrectComplaintRequest {
-        meta: forms::meta(&form.get("request"), 0),
+        meta: form.meta(),
         complaint_id: id.to_string(),
-        reason: form.get("reason"),
+        reason: form.text("reason"),
         complainant: sent("complainant"),
         contact: sent("contact"),
         ground: form.number("ground"),
         against: sent("against"),
         text: sent("text"),
         // The linked case may have no number, or may be erased by now.
-        case: sent("case").filter(|case| *case != form.get("case_before")),
+        case: sent("case").filter(|case| *case != form.text("case_before")),
         registered_on: sent("registered_on"),
         respondent: form.number("respondent"),
         seen_corrections: Some(form.number("seen")),
@@ -148,5 +129,5 @@ pub async fn correct(
         if error.details.contains_key("seen_corrections") { error } else { attach_to_field(error) }
     };
     signed.call(correct).await.map_err(placed)?;
-    Ok(to_numbered_page(id, &form.get("number")))
+    Ok(to_numbered_page(id, form.get("number")))
 }

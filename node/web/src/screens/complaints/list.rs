@@ -1,25 +1,17 @@
 //! The complaints that need work, and the journal and counts of a period. The director sees those of all offices.
 
-use super::{GROUNDS, OUTCOMES, Outcome, ROLES, due, label_of};
-use crate::screens::directory;
+use super::{GROUNDS, OUTCOMES, Outcome, due, label_of};
 use crate::{
-    error::PageResult,
-    screens::registers::{FormPairs, attach_to_field, next_page_link},
-    ui::{
-        Language, page,
-        parts::{Field, empty_message, field},
-        time,
+    prelude::*,
+    screens::{
+        directory,
+        registers::{attach_to_field, next_page_link},
     },
-    visit::SignedIn,
 };
-use axum::extract::Query;
-use maud::{Markup, html};
-use okno_client::v1;
 
 /// Returns the offices whose complaints the user sees, and the code to ask for, which is empty for all of them.
 async fn offices(signed: &SignedIn) -> PageResult<(std::sync::Arc<[v1::Office]>, String)> {
-    signed.require_role(ROLES)?;
-    if signed.is("director") {
+    if signed.is(Role::Director) {
         return Ok((directory::all_offices(signed).await?, String::new()));
     }
     let own = signed.office()?;
@@ -47,7 +39,7 @@ fn table(l: Language, id: &str, complaints: &[v1::Complaint], offices: &[v1::Off
     }
 }
 
-pub async fn open(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+pub async fn open(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let (l, (offices, office)) = (signed.l, offices(&signed).await?);
     let list = v1::ListComplaintsRequest {
         all_offices: office.is_empty(),
@@ -56,7 +48,7 @@ pub async fn open(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResul
         open_only: !signed.has_editions(),
         pending_only: true,
         page_size: 200,
-        page_token: query.get("page"),
+        page_token: query.text("page"),
         ..Default::default()
     };
     let found = signed.call(list).await?;
@@ -64,7 +56,7 @@ pub async fn open(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResul
         found.complaints.into_iter().partition(|one| one.outcome() == Outcome::Unspecified);
     let title = l.t("Жалобы на рассмотрении", "Open complaints");
     let content = html! {
-        div.bar { h1 { (title) } @if !signed.is("director") { a.button href="/complaints/new" { (l.t("Записать жалобу", "Record a complaint")) } } }
+        div.bar { h1 { (title) } @if !signed.is(Role::Director) { a.button href="/complaints/new" { (l.t("Записать жалобу", "Record a complaint")) } } }
         @if !open.is_empty() { (table(l, "complaints", &open, &offices)) }
         @else if found.next_page_token.is_empty() { (empty_message(l.t("Нерассмотренных жалоб нет.", "No complaint is open."))) }
         @if !unsent.is_empty() { h2 { (l.t("Ответ ещё не отправлен", "The answer is not sent yet")) } (table(l, "unsent", &unsent, &offices)) }
@@ -74,11 +66,11 @@ pub async fn open(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResul
     Ok(page::full(&signed, title, content))
 }
 
-pub async fn period(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+pub async fn period(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let (l, (offices, office)) = (signed.l, offices(&signed).await?);
     let today = time::today(offices.iter().map(|office| office.utc_offset_minutes).max().unwrap_or(0));
     let day = |name, usual: jiff::civil::Date| {
-        if query.has(name) { query.get(name) } else { time::day(&usual.to_string()) }
+        if query.has(name) { query.text(name) } else { time::day(&usual.to_string()) }
     };
     let (all_offices, from, to) = (office.is_empty(), day("from", today.first_of_year()), day("to", today));
     let count = v1::GetComplaintCountsRequest {
@@ -88,7 +80,7 @@ pub async fn period(signed: SignedIn, Query(query): Query<FormPairs>) -> PageRes
         from: from.clone(),
         to: to.clone(),
     };
-    let (page_token, days) = (query.get("page"), [("from", from.as_str()), ("to", to.as_str())]);
+    let (page_token, days) = (query.text("page"), [("from", from.as_str()), ("to", to.as_str())]);
     let list = v1::ListComplaintsRequest {
         office,
         from: from.clone(),

@@ -7,21 +7,10 @@ mod list;
 mod view;
 
 use super::files;
-use crate::{
-    error::PageResult,
-    routing::{get, get_post, post},
-    server::App,
-    ui::{Language, parts::choice, time},
-    visit::SignedIn,
-};
-use axum::{Router, response::Redirect};
-use maud::{Markup, html};
+use crate::prelude::*;
 use okno_client::v1::{
-    self, ComplaintGround as Ground, ComplaintOutcome as Outcome, ComplaintRespondent as Respondent,
+    ComplaintGround as Ground, ComplaintOutcome as Outcome, ComplaintRespondent as Respondent,
 };
-use std::sync::Arc;
-
-const ROLES: &[&str] = &["officer", "head", "director"];
 
 const RESPONDENTS: [(Respondent, &str, &str); 4] = [
     (Respondent::Employee, "На сотрудника МФЦ", "An employee of the centre"),
@@ -58,25 +47,25 @@ const OUTCOMES: [(Outcome, &str, &str); 5] = [
     (Outcome::Forwarded, "Направлена в другой орган", "Forwarded"),
 ];
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/complaints", get_post(list::open, form::record))
-        .route("/complaints/new", get(form::new))
-        .route("/complaints/period", get(list::period))
-        .route("/complaints/{id}", get_post(view::show, decision::end))
-        .route("/complaints/{id}/correct", get_post(form::edit, form::correct))
-        .route("/complaints/{id}/revoke", post(decision::revoke))
-        .route("/complaints/{id}/sent", post(decision::sent))
-        .route("/complaints/{id}/remove-file", post(view::remove_file))
-        .route("/complaints/{id}/print/{sheet}", get(view::print))
-        .route("/files/complaints/{id}", files::upload_route(view::attach))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/complaints", CASE_READERS, get(list::open))
+        .route("/complaints", CLERKS, post(form::record))
+        .route("/complaints/new", CLERKS, get(form::new))
+        .route("/complaints/period", CASE_READERS, get(list::period))
+        .route("/complaints/{id}", CASE_READERS, get_post(view::show, decision::end))
+        .route("/complaints/{id}/correct", CASE_READERS, get_post(form::edit, form::correct))
+        .route("/complaints/{id}/revoke", CASE_READERS, post(decision::revoke))
+        .route("/complaints/{id}/sent", CASE_READERS, post(decision::sent))
+        .route("/complaints/{id}/remove-file", CASE_READERS, post(view::remove_file))
+        .route("/complaints/{id}/print/{sheet}", CASE_READERS, get(view::print))
+        .route("/files/complaints/{id}", CASE_READERS, files::upload_route(view::attach))
 }
 
 async fn load(
     signed: &SignedIn,
     id: uuid::Uuid,
 ) -> PageResult<(v1::Complaint, Vec<v1::ComplaintCorrection>)> {
-    signed.require_role(ROLES)?;
     let found = signed.call(v1::GetComplaintRequest { read: None, complaint_id: id.to_string() }).await?;
     Ok((found.complaint.unwrap_or_default(), found.corrections))
 }
@@ -92,7 +81,8 @@ fn to_numbered_page(id: impl std::fmt::Display, number: &str) -> Redirect {
 
 /// Returns true if the user may correct what `author` recorded.
 fn may_correct(signed: &SignedIn, author: Option<&v1::Actor>) -> bool {
-    signed.has_editions() && (!signed.is("officer") || author.is_some_and(|author| author.id == signed.me.id))
+    signed.has_editions()
+        && (!signed.is(Role::Officer) || author.is_some_and(|author| author.id == signed.me.id))
 }
 
 /// Renders one entry of a description list, unless its text is empty.
@@ -139,6 +129,6 @@ fn due(l: Language, complaint: &v1::Complaint) -> Markup {
             Some(deadline) => { (action) (time::day(&deadline.date)) }
             None => (l.t("не рассчитан: нет производственного календаря", "not known: a production calendar is missing")),
         }
-        @if deadline.as_ref().is_some_and(|deadline| deadline.passed) { " " span.tag.late { (l.t("просрочена", "overdue")) } }
+        @if deadline.as_ref().is_some_and(|deadline| deadline.passed) { " " (Tag::Late.of(l.t("просрочена", "overdue"))) }
     }
 }

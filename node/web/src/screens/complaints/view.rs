@@ -1,29 +1,15 @@
 //! A complaint's page, with its attachments, corrections and printed forms.
 
-use super::{GROUNDS, RESPONDENTS, ROLES, decision, due, fact, label_of, load, may_correct, to_page};
+use super::{GROUNDS, RESPONDENTS, decision, due, fact, label_of, load, may_correct, to_page};
 use crate::{
-    error::PageResult,
-    forms,
+    prelude::*,
     screens::{
         files::{self, UploadForm},
         names::{self, Names},
         prints,
-        registers::{FormPairs, attach_to_field},
+        registers::attach_to_field,
     },
-    ui::{
-        Language, labels, page,
-        parts::{Field, choice, field, note, request},
-        time,
-    },
-    visit::SignedIn,
 };
-use axum::{
-    Form,
-    extract::{Path, Query},
-    response::Redirect,
-};
-use maud::{Markup, html};
-use okno_client::v1;
 use uuid::Uuid;
 
 /// The complaint's office, and the names of the people who acted on the complaint.
@@ -68,7 +54,7 @@ fn attachments(signed: &SignedIn, one: &v1::Complaint) -> Markup {
         section.panel #attachments {
             h2 { (l.t("Приложения", "Attachments")) }
             @if one.attachments.is_empty() { p { (l.t("Приложений нет.", "Nothing is attached.")) } } @else { (file_list(l, &one.attachments)) }
-            @if !signed.is("director") {
+            @if !signed.is(Role::Director) {
                 form method="post" action=(format!("/files/complaints/{id}")) enctype="multipart/form-data" {
                     (request())
                     (files::field("files", l.t("Скан жалобы, документов или подписанного ответа", "A scan of the complaint, of documents or of the signed answer"), files::SCANS, true))
@@ -139,15 +125,11 @@ fn withheld(signed: &SignedIn, number: &str) -> Markup {
     page::full(signed, &title, content)
 }
 
-pub async fn show(
-    signed: SignedIn,
-    Path(id): Path<Uuid>,
-    Query(query): Query<FormPairs>,
-) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Path(id): Path<Uuid>, Query(query): Query<Posted>) -> PageResult<Markup> {
     let l = signed.l;
     let (one, corrections) = match load(&signed, id).await {
-        Err(error) if error.is("COMPLAINT_AGAINST_CALLER") => {
-            return Ok(withheld(&signed, &query.get("number")));
+        Err(error) if error.is(reason::COMPLAINT_AGAINST_CALLER) => {
+            return Ok(withheld(&signed, query.get("number")));
         }
         loaded => loaded?,
     };
@@ -174,7 +156,7 @@ pub async fn show(
     let title = format!("{} № {}", l.t("Жалоба", "Complaint"), one.number);
     let content = html! {
         h1 { (title) }
-        p.subject { (label_of(l, &GROUNDS, &one.ground())) @if signed.is("director") { " · " (place.office.name) } }
+        p.subject { (label_of(l, &GROUNDS, &one.ground())) @if signed.is(Role::Director) { " · " (place.office.name) } }
         div.columns {
             div {
                 section.panel #complaint {
@@ -211,7 +193,6 @@ pub async fn print(
     Path((complaint_id, sheet)): Path<(String, String)>,
     Query(query): Query<prints::PrintQuery>,
 ) -> PageResult<Markup> {
-    signed.require_role(ROLES)?;
     let (l, answer) = (signed.l, sheet == "answer");
     let sheet = signed.call(v1::RenderComplaintRequest { read: None, complaint_id, answer }).await?.sheet;
     let title = if answer {
@@ -232,16 +213,12 @@ pub async fn attach(Path(id): Path<Uuid>, form: UploadForm) -> PageResult<Redire
     Ok(to_page(id))
 }
 
-pub async fn remove_file(
-    signed: SignedIn,
-    Path(id): Path<Uuid>,
-    Form(form): Form<FormPairs>,
-) -> PageResult<Redirect> {
+pub async fn remove_file(signed: SignedIn, Path(id): Path<Uuid>, form: Posted) -> PageResult<Redirect> {
     let remove = v1::RemoveComplaintFileRequest {
-        meta: forms::meta(&form.get("request"), 0),
+        meta: form.meta(),
         complaint_id: id.to_string(),
-        file: form.get("file"),
-        reason: form.get("reason"),
+        file: form.text("file"),
+        reason: form.text("reason"),
     };
     signed.call(remove).await.map_err(attach_to_field)?;
     Ok(to_page(id))

@@ -1,17 +1,7 @@
 //! Annuls a case that was entered by mistake.
 
 use super::{back_to, frame, load, path, reason_field};
-use crate::{
-    error::PageResult,
-    forms,
-    screens::cases::CASE_ROLES,
-    ui::{Language, parts::request},
-    visit::SignedIn,
-};
-use axum::{Form, extract::Path};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
+use crate::prelude::*;
 
 pub const fn title(l: Language) -> &'static str {
     l.t("Аннулировать дело", "Annul the case")
@@ -20,7 +10,7 @@ pub const fn title(l: Language) -> &'static str {
 /// Returns true if the person may annul the case. A case lists its parties from the feature level that has annulment.
 pub fn is_offered(signed: &SignedIn, case: &v1::Case) -> bool {
     let is_open = !matches!(case.state(), v1::CaseState::Withdrawn | v1::CaseState::Archived);
-    signed.is("head")
+    signed.is(Role::Head)
         && is_open
         && !case.parties.is_empty()
         && case.parties.iter().all(|party| party.received_by.is_empty())
@@ -51,7 +41,6 @@ pub struct Annulment {
 }
 
 pub async fn save(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Annulment>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     signed
         .call(v1::AnnulCaseRequest {
             meta: forms::meta(&form.request, 0),

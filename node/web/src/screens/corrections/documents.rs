@@ -2,20 +2,13 @@
 
 use super::{back_to, editable, edited, frame, load, may_correct, path, reason_field};
 use crate::{
-    error::{PageError, PageResult},
-    forms,
+    prelude::*,
     screens::cases::{
-        CASE_ROLES,
         catalogue::Catalogue,
         documents::{WAYS, accepts_documents, name},
     },
-    ui::parts::{choice, note, request},
-    visit::SignedIn,
 };
-use axum::{Form, extract::Path};
-use maud::{Markup, html};
-use okno_client::v1::{self, DocumentHandling};
-use serde::Deserialize;
+use okno_client::v1::DocumentHandling;
 
 /// Returns true if the person can correct this row now.
 pub fn is_correctable(signed: &SignedIn, case: &v1::Case, document: &v1::Document) -> bool {
@@ -90,7 +83,6 @@ pub async fn save(
     Path((id, number)): Path<(String, u32)>,
     Form(row): Form<Row>,
 ) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let Ok(sheets) = edited(row.sheets, &row.shown_sheets).map(|sheets| sheets.trim().parse()).transpose()
     else {
@@ -120,7 +112,6 @@ pub async fn strike(
     Path((id, number)): Path<(String, u32)>,
     Form(row): Form<Row>,
 ) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let (meta, case_id) = (forms::meta(&row.request, 0), id.clone());
     signed
         .call(v1::StrikeDocumentRequest { meta, case_id, document_number: number, reason: row.reason })

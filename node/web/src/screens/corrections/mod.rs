@@ -9,41 +9,27 @@ mod term;
 
 pub use documents::is_correctable;
 
-use super::cases::{self, CASE_ROLES};
-use crate::{
-    error::PageResult,
-    routing::{get_post, post},
-    server::App,
-    ui::{
-        Language, labels, page,
-        parts::{Field, field},
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Router,
-    response::{IntoResponse, Redirect, Response},
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState};
-use std::sync::Arc;
+use super::cases;
+use crate::prelude::*;
+use okno_client::v1::CaseState;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/cases/{id}/corrections/annul", get_post(annul::show, annul::save))
-        .route("/cases/{id}/corrections/revoke", get_post(revoke::show, revoke::save))
-        .route("/cases/{id}/corrections/term", get_post(term::show, term::save))
-        .route("/cases/{id}/corrections/result", get_post(result::show, result::save))
-        .route("/cases/{id}/corrections/documents/{number}", get_post(documents::show, documents::save))
-        .route("/cases/{id}/corrections/documents/{number}/strike", post(documents::strike))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/cases/{id}/corrections/annul", CLERKS, get_post(annul::show, annul::save))
+        .route("/cases/{id}/corrections/revoke", CLERKS, get_post(revoke::show, revoke::save))
+        .route("/cases/{id}/corrections/term", CLERKS, get_post(term::show, term::save))
+        .route("/cases/{id}/corrections/result", CLERKS, get_post(result::show, result::save))
+        .route(
+            "/cases/{id}/corrections/documents/{number}",
+            CLERKS,
+            get_post(documents::show, documents::save),
+        )
+        .route("/cases/{id}/corrections/documents/{number}/strike", CLERKS, post(documents::strike))
 }
 
 fn may_correct(signed: &SignedIn, case: &v1::Case) -> bool {
     let is_open_to_change = !case.blocked && case.state() != CaseState::Draft;
-    is_open_to_change
-        && signed.has_editions()
-        && !signed.visit.is_offline()
-        && signed.require_role(CASE_ROLES).is_ok()
+    is_open_to_change && signed.has_editions() && !signed.visit.is_offline() && signed.is_among(CLERKS)
 }
 
 /// Renders the corrections that the case allows now.
@@ -90,7 +76,6 @@ fn path(case: &v1::Case, page: &str) -> String {
 }
 
 async fn load(signed: &SignedIn, id: &str) -> PageResult<v1::Case> {
-    signed.require_role(CASE_ROLES)?;
     cases::case(signed, id).await
 }
 

@@ -1,17 +1,7 @@
 //! The page that corrects the details of a case's result or refusal.
 
 use super::{back_to, editable, edited, frame, load, path, reason_field};
-use crate::{
-    error::PageResult,
-    forms,
-    screens::cases::CASE_ROLES,
-    ui::{Language, parts::request},
-    visit::SignedIn,
-};
-use axum::{Form, extract::Path};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
+use crate::prelude::*;
 
 pub const fn title(l: Language) -> &'static str {
     l.t("Исправить результат", "Correct the result")
@@ -51,7 +41,6 @@ pub struct Correction {
 }
 
 pub async fn save(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Correction>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let request = v1::CorrectResultRequest {
         meta: forms::meta(&form.request, 0),
         case_id: id.clone(),

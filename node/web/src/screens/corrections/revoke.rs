@@ -1,21 +1,7 @@
 //! The page that revokes a case's last step.
 
 use super::{back_to, frame, load, path, reason_field};
-use crate::{
-    error::PageResult,
-    forms,
-    screens::cases::{self, CASE_ROLES},
-    ui::{
-        Language, labels,
-        parts::{note, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{Form, extract::Path};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
+use crate::{prelude::*, screens::cases};
 
 pub fn title(l: Language, case: &v1::Case) -> String {
     format!("{} «{}»", l.t("Отменить шаг", "Revoke the step"), case.revocable_title)
@@ -41,7 +27,7 @@ pub async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup
                     dt { (l.t("После отмены", "After revoking")) } dd { (labels::case(l, step.from())) }
                 }
             }
-            @if step.step == "issue" && !signed.is("head") {
+            @if step.step == "issue" && !signed.is(Role::Head) {
                 (note(l, false, l.t("Отменить выдачу может только руководитель офиса.", "Only the head of the office may revoke a hand-out.")))
             } @else {
                 form method="post" action=(path(&case, "revoke")) {
@@ -64,7 +50,6 @@ pub struct Revocation {
 }
 
 pub async fn save(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Revocation>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let (meta, case_id) = (forms::meta(&form.request, 0), id.clone());
     signed.call(v1::RevokeStepRequest { meta, case_id, step_number: form.step, reason: form.reason }).await?;
     Ok(back_to(&id))

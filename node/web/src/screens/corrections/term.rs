@@ -1,21 +1,8 @@
 //! The page that extends a case's term.
 
 use super::{back_to, frame, load, path};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    screens::cases::{self, CASE_ROLES},
-    ui::{
-        Language,
-        parts::{Field, choice, field, note, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{Form, extract::Path};
-use maud::{Markup, html};
-use okno_client::v1::{self, DayKind, extend_term_request::Length};
-use serde::Deserialize;
+use crate::{prelude::*, screens::cases};
+use okno_client::v1::{DayKind, extend_term_request::Length};
 
 pub const fn title(l: Language) -> &'static str {
     l.t("Продлить срок", "Extend the term")
@@ -31,7 +18,7 @@ pub fn obstacle(signed: &SignedIn, case: &v1::Case) -> Option<&'static str> {
     }
     let today = time::today(cases::offset(signed, &case.office)).to_string();
     let is_overdue = case.deadline.as_ref().is_some_and(|deadline| deadline.date < today);
-    (is_overdue && !signed.is("head")).then_some(signed.l.t(
+    (is_overdue && !signed.is(Role::Head)).then_some(signed.l.t(
         "Срок уже нарушен. Продлить его может только руководитель офиса.",
         "The term is overdue. Only the head of the office may extend it.",
     ))
@@ -110,7 +97,6 @@ impl Extension {
 }
 
 pub async fn save(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Extension>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let (meta, length) = (forms::meta(&form.request, 0), Some(form.length(signed.l)?));
     signed.call(v1::ExtendTermRequest { meta, case_id: id.clone(), length, ground: form.ground }).await?;
     Ok(back_to(&id))

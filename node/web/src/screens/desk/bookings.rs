@@ -2,26 +2,12 @@
 
 use super::{commands::purpose_page, frame, services, ticket};
 use crate::{
-    error::PageResult,
-    forms,
-    screens::{lists::every, names, reception::service, url_with},
-    ui::{
-        Language, labels,
-        parts::{action_form, empty_message, note, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Form,
-    extract::Query,
-    response::{IntoResponse, Redirect},
+    prelude::*,
+    screens::{names, reception::service},
 };
 use futures::future::try_join_all;
 use jiff::{ToSpan, civil::Date};
-use maud::{Markup, html};
-use okno_client::v1::{self, BookingHindrance, BookingState, VisitPurpose};
-use serde::Deserialize;
+use okno_client::v1::{BookingHindrance, BookingState, VisitPurpose};
 use std::collections::BTreeMap;
 
 /// The number of days ahead that are offered for booking.
@@ -79,7 +65,6 @@ fn to_warn(l: Language, hindered: &[v1::Booking]) -> Markup {
 
 /// `GET /desk/bookings`: lists the appointments of one day.
 pub async fn show(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageResult<Markup> {
-    signed.require_role(&["officer", "head"])?;
     let l = signed.l;
     let office = signed.office()?;
     let offset = office.utc_offset_minutes;
@@ -112,7 +97,6 @@ pub async fn show(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageRe
 /// `GET /desk/booked?day=…&booked=…`: opens the case for which a visitor booked, at its handing out if it is ready.
 /// Without such a case, it opens the page for the visit's purpose.
 pub async fn open_case(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageResult<Redirect> {
-    signed.require_role(&["officer", "head"])?;
     let office = signed.office()?;
     let all = every!(
         signed.call,
@@ -180,10 +164,10 @@ fn grouped(booking: &v1::Booking) -> String {
 fn table(l: Language, all: &[v1::Booking], services: &names::Names, today: bool, offset: i32) -> Markup {
     html! {
         table #bookings {
-            thead { tr {
-                th { (l.t("Время", "Time")) } th { (l.t("Услуга", "Service")) } th { (l.t("Код", "Code")) }
-                th { (l.t("Состояние", "State")) } th { span.unseen { (l.t("Действия", "Actions")) } }
-            } }
+            (columns(l, &[
+                Column::Text("Время", "Time"), Column::Text("Услуга", "Service"), Column::Text("Код", "Code"),
+                Column::Text("Состояние", "State"), Column::Actions,
+            ]))
             tbody { @for booking in all {
                 @let of = html! { @if let Some(one) = &booking.booking { input type="hidden" name="day" value=(one.day); input type="hidden" name="code" value=(one.code); } };
                 @let state_now = booking.state();
@@ -263,7 +247,6 @@ pub async fn cancel(signed: SignedIn, Form(form): Form<BookingForm>) -> PageResu
 
 /// `GET /desk/book`: lets the officer choose a service, and then a day and a time.
 pub async fn choose(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageResult<Markup> {
-    signed.require_role(&["officer", "head"])?;
     let l = signed.l;
     let title = l.t("Записать посетителя", "Book for a visitor");
     if query.service.is_empty() && query.q.is_empty() {

@@ -3,23 +3,10 @@
 
 use super::{name, reference, services, tickets};
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::post,
-    screens::{
-        reception::{draft::Reception, people},
-        url_with,
-    },
-    server::App,
-    visit::SignedIn,
+    prelude::*,
+    screens::reception::{draft::Reception, people},
 };
-use axum::{
-    Form, Router,
-    response::{IntoResponse, Redirect},
-};
-use okno_client::v1::{self, TicketState, VisitOutcome, VisitPurpose, redirect_ticket_request::To};
-use serde::Deserialize;
-use std::sync::Arc;
+use okno_client::v1::{TicketState, VisitOutcome, VisitPurpose, redirect_ticket_request::To};
 
 /// The fields of all queue command forms. Fields that a form does not send are empty.
 #[derive(Debug, Deserialize, Default)]
@@ -38,18 +25,20 @@ struct CommandForm {
     note: String,
     /// Non-empty if the officer has confirmed the action.
     sure: String,
+    /// True if the ticket to return was closed as a no-show.
+    missed: bool,
 }
 
 macro_rules! commands {
     ($($path:literal => $Request:ident { $($field:ident: $value:expr),* };)+) => {
-        pub fn routes() -> Router<Arc<App>> {
-            Router::new()
-                .route("/desk/begin", post(begin))
-                .route("/desk/finish", post(finish))
-                .route("/desk/call-number", post(call_number))
-                .route("/desk/redirect", post(redirect))
-                .route("/desk/end", post(end))
-                $(.route($path, post(async |signed: SignedIn, Form(act): Form<CommandForm>| -> PageResult {
+        pub fn routes() -> Pages {
+            Pages::new()
+                .route("/desk/begin", CLERKS, post(begin))
+                .route("/desk/finish", CLERKS, post(finish))
+                .route("/desk/call-number", CLERKS, post(call_number))
+                .route("/desk/redirect", CLERKS, post(redirect))
+                .route("/desk/end", CLERKS, post(end))
+                $(.route($path, CLERKS, post(async |signed: SignedIn, Form(act): Form<CommandForm>| -> PageResult {
                     let office = signed.office()?.code.clone();
                     let meta = forms::meta(&act.request, 0);
                     signed.call(v1::$Request { meta, office, $($field: $value(&signed, &act)?),* }).await?;
@@ -67,7 +56,7 @@ commands! {
     "/desk/call-again" => CallAgainRequest { ticket: ticket, window: own_window };
     "/desk/no-show" => FinishServiceRequest { ticket: ticket, window: own_window, outcome: no_show };
     "/desk/put-off" => PutOffTicketRequest { ticket: ticket, window: own_window, minutes: minutes };
-    "/desk/return" => ReturnTicketRequest { ticket: ticket, window: own_window };
+    "/desk/return" => ReturnTicketRequest { ticket: ticket, window: returning_window, no_show: missed };
     "/desk/bind" => BindTicketRequest { ticket: ticket, window: chosen };
     "/desk/leave" => LeaveQueueRequest { ticket: ticket };
     "/desk/note" => SetTicketNoteRequest { ticket: ticket, note: note };
@@ -90,6 +79,14 @@ pub fn own_window(signed: &SignedIn, _: &impl Sized) -> PageResult<String> {
 
 fn ticket(_: &SignedIn, act: &CommandForm) -> PageResult<Option<v1::TicketRef>> {
     Ok(reference(&act.ticket))
+}
+
+fn missed(_: &SignedIn, act: &CommandForm) -> PageResult<bool> {
+    Ok(act.missed)
+}
+
+fn returning_window(signed: &SignedIn, act: &CommandForm) -> PageResult<String> {
+    if act.missed { Ok(String::new()) } else { own_window(signed, act) }
 }
 
 fn minutes(_: &SignedIn, act: &CommandForm) -> PageResult<u32> {

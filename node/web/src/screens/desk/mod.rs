@@ -16,37 +16,24 @@ mod ticket;
 
 pub use strip::strip;
 
-use super::{lists::every, names, url_with};
-use crate::{
-    error::PageResult,
-    routing::{get, get_post, post},
-    server::App,
-    ui::{
-        Language, labels, page,
-        parts::{action_form, empty_message, note},
-        time,
-    },
-    visit::{SignedIn, Visit},
-};
-use axum::{Router, extract::Query};
-use maud::{Markup, html};
-use okno_client::v1::{self, TicketState};
-use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use super::names;
+use crate::prelude::*;
+use okno_client::v1::TicketState;
+use serde::Serialize;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/desk", get(show))
-        .route("/desk/tickets", get(fragment))
-        .route("/desk/services", get(services::list))
-        .route("/desk/ticket", get(ticket::show))
-        .route("/desk/new", get_post(ticket::new, ticket::take))
-        .route("/desk/unfinished", get(ticket::unfinished))
-        .route("/desk/bookings", get(bookings::show))
-        .route("/desk/book", get_post(bookings::choose, bookings::book))
-        .route("/desk/booked", get(bookings::open_case))
-        .route("/desk/came", post(bookings::check_in))
-        .route("/desk/unbook", post(bookings::cancel))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/desk", CLERKS, get(show))
+        .route("/desk/tickets", CLERKS, get(fragment))
+        .route("/desk/services", CLERKS, get(services::list))
+        .route("/desk/ticket", CLERKS, get(ticket::show))
+        .route("/desk/new", CLERKS, get_post(ticket::new, ticket::take))
+        .route("/desk/unfinished", CLERKS, get(ticket::unfinished))
+        .route("/desk/bookings", CLERKS, get(bookings::show))
+        .route("/desk/book", CLERKS, get_post(bookings::choose, bookings::book))
+        .route("/desk/booked", CLERKS, get(bookings::open_case))
+        .route("/desk/came", CLERKS, post(bookings::check_in))
+        .route("/desk/unbook", CLERKS, post(bookings::cancel))
         .merge(commands::routes())
 }
 
@@ -96,7 +83,6 @@ struct DeskQuery {
 }
 
 async fn show(signed: SignedIn, Query(query): Query<DeskQuery>) -> PageResult<Markup> {
-    signed.require_role(&["officer", "head"])?;
     let l = signed.l;
     let office = signed.office()?;
     let settings = v1::GetQueueSettingsRequest { office: office.code.clone(), ..Default::default() };
@@ -117,7 +103,7 @@ async fn show(signed: SignedIn, Query(query): Query<DeskQuery>) -> PageResult<Ma
         (reminder)
         div #tickets data-refresh=(refresh_url) { (lists(&signed.visit, &params).await?) }
         p { a href="/reception" { (l.t("Обслужить без талона", "Serve without a ticket")) } }
-        @if signed.is("head") && !query.ended { (end(l)) }
+        @if signed.is(Role::Head) && !query.ended { (end(l)) }
     };
     Ok(frame(&signed, &format!("{} · {}", l.t("Очередь", "Queue"), office.name), content))
 }
@@ -183,10 +169,10 @@ fn table(l: Language, tickets: &[v1::Ticket], params: &ListParams, services: &na
     }
     html! {
         table.queue {
-            thead { tr {
-                th { (l.t("Талон", "Ticket")) } th { (l.t("Цель визита", "Purpose")) } th { (l.t("Ждёт", "Waits")) }
-                th { (l.t("Заметка", "Note")) } th { span.unseen { (l.t("Действия", "Actions")) } }
-            } }
+            (columns(l, &[
+                Column::Text("Талон", "Ticket"), Column::Text("Цель визита", "Purpose"), Column::Text("Ждёт", "Waits"),
+                Column::Text("Заметка", "Note"), Column::Actions,
+            ]))
             tbody { @for ticket in tickets { (row(l, ticket, params, services)) } }
         }
     }
@@ -198,8 +184,8 @@ fn row(l: Language, ticket: &v1::Ticket, params: &ListParams, services: &names::
         tr id=(ticket.number) {
             th scope="row" {
                 a href=(url_with("/desk/ticket", &[("of", &name(ticket))])) { (okno_client::tickets::printed(ticket)) }
-                @if !ticket.category.is_empty() { " " span.tag { (l.t("льгота", "priority")) } }
-                @if ticket.booking.is_some() { " " span.tag { (l.t("по записи", "booked")) } }
+                @if !ticket.category.is_empty() { " " (Tag::Plain.of(l.t("льгота", "priority"))) }
+                @if ticket.booking.is_some() { " " (Tag::Plain.of(l.t("по записи", "booked"))) }
                 @if !ticket.bound_window.is_empty() { " " span.tag { (l.t("к окну", "to window")) " " (ticket.bound_window) } }
             }
             td { @if ticket.service.is_empty() { (labels::purpose(l, ticket.purpose())) } @else { (names::named(services, &ticket.service)) } }

@@ -2,18 +2,12 @@
 //! chosen service.
 
 use crate::{
-    error::{PageError, PageResult},
+    prelude::*,
     screens::{
         names,
         reception::search::{only_match, search},
     },
-    ui::{Language, parts::empty_message},
-    visit::SignedIn,
 };
-use axum::extract::Query;
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
 
 /// The maximum number of suggestions. Nobody reads more while a visitor is waiting.
 const SUGGESTIONS_MAX: usize = 6;
@@ -43,7 +37,6 @@ pub struct SearchQuery {
 
 /// `GET /desk/services?q=…`: renders the result buttons while the officer types.
 pub async fn list(signed: SignedIn, Query(query): Query<SearchQuery>) -> PageResult<Markup> {
-    signed.require_role(&["officer", "head"])?;
     let l = signed.l;
     if query.q.trim().is_empty() {
         return Ok(html! {});

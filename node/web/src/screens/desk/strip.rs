@@ -5,17 +5,8 @@
 //! calls again, F6 records a no-show, F8 begins service and opens the work page, and F10 finishes.
 
 use super::{commands::work_page, name, services};
-use crate::{
-    hall::QueueSnapshot,
-    ui::{
-        Language, labels,
-        parts::{Field, action_form, choice, field},
-        time,
-    },
-    visit::SignedIn,
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, DeskState, TicketState};
+use crate::{hall::QueueSnapshot, prelude::*};
+use okno_client::v1::{DeskState, TicketState};
 
 /// The time within which documents must be accepted under the centres' regulations, in minutes.
 const SERVICE_NORM: u32 = 15;
@@ -42,7 +33,7 @@ pub fn strip(signed: &SignedIn, office: &v1::Office, snapshot: &QueueSnapshot) -
                 p.window { (l.t("Окно", "Window")) " " strong { (desk.window) } }
                 (at_window(l, desk, &others, office.utc_offset_minutes))
             }
-            None if signed.is("head") => {},
+            None if signed.is(Role::Head) => {},
             None => p { (l.t("Этот компьютер не стоит у окна.", "This computer stands at no window.")) " " a href="/device" { (l.t("Подключить", "Enrol")) } },
         }
         p.waiting {

@@ -1,25 +1,8 @@
 //! The page of a single ticket with its actions, and issuing a ticket to a visitor who did not use the kiosk.
 
 use super::{commands::own_window, frame, name, reference, services, tickets};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    screens::{names, url_with},
-    ui::{
-        Language, counted, labels,
-        parts::{Field, action_form, field, note, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Form,
-    extract::Query,
-    response::{IntoResponse, Redirect, Response},
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, DeskState, TicketState, VisitPurpose};
-use serde::Deserialize;
+use crate::{prelude::*, screens::names, ui::counted};
+use okno_client::v1::{DeskState, TicketState, VisitPurpose};
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
@@ -32,7 +15,6 @@ pub struct TicketQuery {
 
 /// `GET /desk/ticket?of=2026-12-22:А015`: shows one ticket.
 pub async fn show(signed: SignedIn, Query(query): Query<TicketQuery>) -> PageResult<Markup> {
-    signed.require_role(&["officer", "head"])?;
     let l = signed.l;
     let office = signed.office()?;
     let all = tickets(&signed, &office.code, &[]).await?;
@@ -151,7 +133,6 @@ const OTHER_PURPOSES: [VisitPurpose; 3] =
 
 /// `GET /desk/new`: the form that issues a ticket to a visitor who did not use the kiosk.
 pub async fn new(signed: SignedIn) -> PageResult<Markup> {
-    signed.require_role(&["officer", "head"])?;
     let l = signed.l;
     let office = signed.office()?;
     let of = v1::GetQueueSettingsRequest { office: office.code.clone(), ..Default::default() };

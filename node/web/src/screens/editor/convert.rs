@@ -2,28 +2,24 @@
 
 use super::{
     properties::Label,
-    sheet::{Sheet, Values, new_code, one_line},
+    sheet::{Sheet, new_code, one_line},
 };
-use crate::{
-    screens::admin::fields::letter,
-    ui::{labels::typed_sum, time},
-};
+use crate::{prelude::*, screens::admin::fields::letter, ui::labels::typed_sum};
 use jiff::civil::Date;
 use okno_application::{Form, kopecks};
 use okno_client::{
     catalogue::description::{Property, SERVICE, Shape, items},
     fields::Fields as _,
-    v1,
 };
 
 /// Returns the sheet of a new service, with the most common values.
 pub fn blank() -> Sheet {
     let mut sheet = Sheet::default();
     for key in ["active", "representative", "receivers", "route"] {
-        sheet.values.set(key, "1");
+        sheet.values.put(key, "1");
     }
-    sheet.values.set("delivery.days", "0");
-    sheet.values.set("ticket_group", "А");
+    sheet.values.put("delivery.days", "0");
+    sheet.values.put("ticket_group", "А");
     sheet
 }
 
@@ -34,7 +30,7 @@ fn edited() -> Vec<Property> {
 
 pub fn to_sheet(service: &v1::Service, form: Form) -> Sheet {
     let mut sheet = Sheet { form, ..Sheet::default() };
-    sheet.values.set("authority", &service.field("authority.code").unwrap_or_default());
+    sheet.values.put("authority", &service.field("authority.code").unwrap_or_default());
     write(service, &edited(), ("", ""), &mut sheet);
     sheet
 }
@@ -56,11 +52,11 @@ fn write(service: &v1::Service, properties: &[Property], (entry, parent): (&str,
             }
             // An empty input stands for any number of parties, or for a full exemption.
             _ if text == "0" && matches!(key.as_str(), "max" | "kopecks") => {}
-            Shape::Enum(_) if text == "0" => sheet.values.set(&key, "1"),
-            Shape::Flag => sheet.values.set(&key, if text == "true" { "1" } else { "" }),
-            Shape::Money => sheet.values.set(&key, &text.parse().map(typed_sum).unwrap_or_default()),
-            Shape::Date => sheet.values.set(&key, &time::day(&text)),
-            _ => sheet.values.set(&key, &text),
+            Shape::Enum(_) if text == "0" => sheet.values.put(&key, "1"),
+            Shape::Flag => sheet.values.put(&key, if text == "true" { "1" } else { "" }),
+            Shape::Money => sheet.values.put(&key, &text.parse().map(typed_sum).unwrap_or_default()),
+            Shape::Date => sheet.values.put(&key, &time::day(&text)),
+            _ => sheet.values.put(&key, &text),
         }
     }
 }
@@ -68,7 +64,7 @@ fn write(service: &v1::Service, properties: &[Property], (entry, parent): (&str,
 /// Reads typed values, and records a problem for each one that is unreadable.
 struct Reader<'a> {
     sheet: &'a Sheet,
-    values: &'a Values,
+    values: &'a Fields,
     service: v1::Service,
     /// The path of the list entry that is read, with a trailing dot, or empty.
     path: String,
@@ -239,7 +235,7 @@ mod tests {
     const TODAY: Date = jiff::civil::date(2026, 12, 22);
 
     /// Gives every property a valid value.
-    fn fill(values: &mut Values, groups: &'static [Group]) {
+    fn fill(values: &mut Fields, groups: &'static [Group]) {
         for (_, property, key) in keyed(groups).filter(|(group, ..)| group.prefix != "authority.") {
             let value = match property.kind {
                 Kind::One(options) | Kind::Many(options) => options[1].0,
@@ -247,7 +243,7 @@ mod tests {
                 _ if key.ends_with("kopecks") => "350,50",
                 _ => "1",
             };
-            values.set(&key, value);
+            values.put(&key, value);
         }
     }
 
@@ -277,7 +273,7 @@ mod tests {
             ("execution.days", "десять"),
             ("fee.kopecks", "много"),
         ] {
-            sheet.values.set(key, value);
+            sheet.values.put(key, value);
         }
         let (service, problems) = to_service("example", &sheet, &[], TODAY);
         let fields: Vec<_> = problems.iter().map(|problem| problem.field.as_str()).collect();

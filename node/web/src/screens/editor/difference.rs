@@ -6,11 +6,10 @@ use super::{
     form::kind_label,
     inputs::{full_label, shown},
     properties::{Group, Kind, List, SECTIONS, keyed},
-    sheet::{Sheet, Values, find},
+    sheet::{Sheet, find},
     tree,
 };
-use crate::{screens::names, ui::Language};
-use maud::{Markup, html};
+use crate::{prelude::*, screens::names};
 use okno_application::{Choice, Form};
 use serde_json::Number;
 
@@ -67,7 +66,7 @@ impl Comparison<'_> {
         }
     }
 
-    fn values(&mut self, title: &str, groups: &'static [Group], before: &Values, after: &Values) {
+    fn values(&mut self, title: &str, groups: &'static [Group], before: &Fields, after: &Fields) {
         for (group, property, key) in keyed(groups) {
             let [old, new] = [(before, 0), (after, 1)].map(|(side, n)| {
                 let choices = if property.kind == Kind::Facts { &self.questions[n] } else { self.choices };
@@ -77,7 +76,7 @@ impl Comparison<'_> {
         }
     }
 
-    fn list(&mut self, list: &List, before: &[Values], after: &[Values]) {
+    fn list(&mut self, list: &List, before: &[Fields], after: &[Fields]) {
         let l = self.l;
         let title = l.t(list.title.0, list.title.1);
         for old in before.iter().filter(|old| find(after, old.get("code")).is_none()) {
@@ -154,7 +153,7 @@ pub fn table(l: Language, changes: &[Change]) -> Markup {
     html! {
         @if changes.is_empty() { p.nothing { (l.t("Отличий нет", "There is no difference")) } } @else {
             table.changes {
-                thead { tr { th { (l.t("Что", "What")) } th { (l.t("Было", "Before")) } th { (l.t("Стало", "After")) } } }
+                (columns(l, &[Column::Text("Что", "What"), Column::Text("Было", "Before"), Column::Text("Стало", "After")]))
                 tbody { @for change in changes.iter().take(CHANGES_MAX) { tr {
                     th scope="row" { (names::clipped(&change.what, names::TITLE_MAX)) }
                     td { del { (change.before) } }
@@ -183,8 +182,8 @@ mod tests {
         tree::add(&mut before.form, "", "Площадь", FieldType::Number);
         let mut after = before.clone();
         assert_eq!(compare(Language::Russian, &before, &after, &Choices::default()), []);
-        after.values.set("execution.days", "7");
-        after.entries_mut(list.key)[0].set("presentation", "2");
+        after.values.put("execution.days", "7");
+        after.entries_mut(list.key)[0].put("presentation", "2");
         after.add_entry(list, "Договор");
         after.form.fields[0].required = true;
         let changes = compare(Language::Russian, &before, &after, &Choices::default());

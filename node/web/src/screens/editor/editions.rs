@@ -4,31 +4,15 @@ use super::{
     Choices, difference, frame,
     work::{self, Edition, Work},
 };
-use crate::{
-    error::{PageError, PageResult},
-    routing::{get, post},
-    screens::{names, url_with},
-    server::App,
-    ui::{Language, parts::note, time},
-    visit::Editor,
-};
-use axum::{
-    Router,
-    extract::{Path, Query},
-    response::{IntoResponse, Redirect},
-};
+use crate::{prelude::*, screens::names};
 use http::header;
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
-use std::sync::Arc;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/services/{code}", get(overview))
-        .route("/services/{code}/discard", post(discard))
-        .route("/services/{code}/editions/{number}", get(changes))
-        .route("/services/{code}/editions/{number}/file", get(export))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/services/{code}", EDITORS, get(overview))
+        .route("/services/{code}/discard", EDITORS, post(discard))
+        .route("/services/{code}/editions/{number}", EDITORS, get(changes))
+        .route("/services/{code}/editions/{number}/file", EDITORS, get(export))
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -44,7 +28,11 @@ fn edition_title(l: Language, number: u32) -> String {
     }
 }
 
-async fn overview(editor: Editor, Path(code): Path<String>, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn overview(
+    editor: SignedIn,
+    Path(code): Path<String>,
+    Query(done): Query<Done>,
+) -> PageResult<Markup> {
     let l = editor.l;
     let (work, current, services) = tokio::try_join!(
         Work::load(&editor, &code),
@@ -101,8 +89,8 @@ fn editions(l: Language, work: &Work, current: &Edition) -> Markup {
             li {
                 a href=(url) { (edition_title(l, one.edition)) }
                 @if !one.in_force_from.is_empty() { (l.t(" с ", " from ")) (time::day(&one.in_force_from)) }
-                @if one.edition == current.service.edition && current.service.active { " " span.tag { (l.t("действует", "in force")) } }
-                @else if one.in_force_from > today { " " span.tag.soon { (l.t("ещё не действует", "not in force yet")) } }
+                @if one.edition == current.service.edition && current.service.active { " " (Tag::Plain.of(l.t("действует", "in force"))) }
+                @else if one.in_force_from > today { " " (Tag::Soon.of(l.t("ещё не действует", "not in force yet"))) }
                 @else if one.edition == current.service.edition { " " span.tag.bad { (l.t("приём закрыт", "closed")) } }
                 " · " a href=(format!("{url}/file")) download { (l.t("Выгрузить в файл", "Export to a file")) }
             }
@@ -110,7 +98,7 @@ fn editions(l: Language, work: &Work, current: &Edition) -> Markup {
     }
 }
 
-async fn changes(editor: Editor, Path((code, number)): Path<(String, u32)>) -> PageResult<Markup> {
+async fn changes(editor: SignedIn, Path((code, number)): Path<(String, u32)>) -> PageResult<Markup> {
     let l = editor.l;
     let (work, choices, edition) = tokio::try_join!(
         Work::load(&editor, &code),
@@ -130,7 +118,7 @@ async fn changes(editor: Editor, Path((code, number)): Path<(String, u32)>) -> P
     Ok(frame(&editor, &work, "/editions", &edition_title(l, number), content))
 }
 
-async fn export(editor: Editor, Path((code, number)): Path<(String, u32)>) -> PageResult {
+async fn export(editor: SignedIn, Path((code, number)): Path<(String, u32)>) -> PageResult {
     let request = v1::ExportServiceRequest { read: None, code, edition: Some(number) };
     let file = editor.call(request).await?.file.unwrap_or_default();
     let disposition =
@@ -142,7 +130,7 @@ async fn export(editor: Editor, Path((code, number)): Path<(String, u32)>) -> Pa
     Ok((headers, file.text).into_response())
 }
 
-async fn discard(editor: Editor, Path(code): Path<String>) -> PageResult {
+async fn discard(editor: SignedIn, Path(code): Path<String>) -> PageResult {
     work::discard(&editor, &code).await?;
     Ok(Redirect::to("/services").into_response())
 }

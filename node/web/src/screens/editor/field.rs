@@ -12,29 +12,12 @@ use super::{
     tree,
     work::{self, Work},
 };
-use crate::{
-    error::{PageError, PageResult},
-    routing::get_post,
-    screens::{admin::fields::Fields, names},
-    server::App,
-    ui::{
-        Language,
-        parts::{self, choice},
-    },
-    visit::Editor,
-};
-use axum::{
-    Router,
-    extract::{Path, Query},
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
+use crate::{prelude::*, screens::names, ui::parts};
 use okno_application::{Choice, Condition, FILL_SOURCES, Field, FieldType, Form, MAX_DEPTH};
 use serde_json::Number;
-use std::sync::Arc;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/services/{code}/form/{path}", get_post(show, save))
+pub fn routes() -> Pages {
+    Pages::new().route("/services/{code}/form/{path}", EDITORS, get_post(show, save))
 }
 
 pub fn gone(l: Language) -> PageError {
@@ -111,7 +94,7 @@ const fn has_pattern(kind: FieldType) -> bool {
 }
 
 async fn show(
-    editor: Editor,
+    editor: SignedIn,
     Path((code, path)): Path<(String, String)>,
     Query(shown): Query<Shown>,
 ) -> PageResult<Markup> {
@@ -227,7 +210,7 @@ fn condition(l: Language, field: &Field, siblings: &[Field]) -> Markup {
 }
 
 /// Applies a posted page to a field. Returns the inputs that could not be applied, with the reasons.
-fn apply(field: &mut Field, posted: &Fields) -> Vec<(&'static str, Label)> {
+fn apply(field: &mut Field, posted: &Posted) -> Vec<(&'static str, Label)> {
     let mut wrong = Vec::new();
     let text = |name: &str, used: bool| if used { one_line(posted.get(name)) } else { String::new() };
     let kind = tree::kind_named(posted.get("type")).unwrap_or(field.kind);
@@ -243,7 +226,7 @@ fn apply(field: &mut Field, posted: &Fields) -> Vec<(&'static str, Label)> {
     field.label = text("label", true);
     field.label_en = text("label_en", true);
     field.hint = text("hint", true);
-    field.required = posted.has("required");
+    field.required = posted.is_set("required");
     field.fill = text("fill", !tree::is_container(kind));
     field.default = text("default", !kind.has_members());
     field.example = text("example", !kind.has_members());
@@ -280,14 +263,14 @@ fn apply(field: &mut Field, posted: &Fields) -> Vec<(&'static str, Label)> {
 }
 
 async fn save(
-    editor: Editor,
+    editor: SignedIn,
     Path((code, path)): Path<(String, String)>,
     Query(shown): Query<Shown>,
-    axum::Form(posted): axum::Form<Fields>,
+    axum::Form(posted): axum::Form<Posted>,
 ) -> PageResult {
     let l = editor.l;
     let tree_page = format!("/services/{code}/form");
-    if posted.has("remove") {
+    if posted.is_set("remove") {
         work::change(&editor, &code, |draft| {
             if let Some((siblings, place)) = tree::locate(&mut draft.sheet.form, &path) {
                 siblings.remove(place);
@@ -331,8 +314,8 @@ async fn save(
 mod tests {
     use super::*;
 
-    fn posted(pairs: &[(&str, &str)]) -> Fields {
-        Fields(pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect())
+    fn posted(pairs: &[(&str, &str)]) -> Posted {
+        Posted(pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect())
     }
 
     #[test]

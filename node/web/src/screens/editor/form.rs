@@ -6,30 +6,15 @@ use super::{
     tree,
     work::{self, Work},
 };
-use crate::{
-    error::{PageError, PageResult},
-    routing::{get_post, post},
-    screens::{admin::fields::Fields, names, url_with},
-    server::App,
-    ui::{
-        Language,
-        parts::{self, choice, empty_message},
-    },
-    visit::Editor,
-};
-use axum::{
-    Form, Router,
-    extract::{Path, Query},
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
+use crate::{prelude::*, screens::names, ui::parts};
 use okno_application::{Field, FieldType};
-use std::sync::Arc;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/services/{code}/form", get_post(show, add))
-        .route("/services/{code}/move-field", post(reorder))
+pub fn routes() -> Pages {
+    Pages::new().route("/services/{code}/form", EDITORS, get_post(show, add)).route(
+        "/services/{code}/move-field",
+        EDITORS,
+        post(reorder),
+    )
 }
 
 pub fn kind_label(l: Language, kind: FieldType) -> &'static str {
@@ -61,7 +46,7 @@ pub fn group_choice(l: Language, work: &Work, selected: &str, fits: impl Fn(&str
     )
 }
 
-async fn show(editor: Editor, Path(code): Path<String>, Query(shown): Query<Shown>) -> PageResult<Markup> {
+async fn show(editor: SignedIn, Path(code): Path<String>, Query(shown): Query<Shown>) -> PageResult<Markup> {
     let l = editor.l;
     let work = Work::load(&editor, &code).await?;
     let fields = &work.form().fields;
@@ -108,7 +93,7 @@ fn branch(l: Language, work: &Work, fields: &[Field], group: &str, shown: &Shown
     }
 }
 
-async fn add(editor: Editor, Path(code): Path<String>, Form(posted): Form<Fields>) -> PageResult {
+async fn add(editor: SignedIn, Path(code): Path<String>, posted: Posted) -> PageResult {
     let l = editor.l;
     let (label, kind) =
         (one_line(posted.get("label")), tree::kind_named(posted.get("type")).unwrap_or_default());
@@ -124,7 +109,7 @@ async fn add(editor: Editor, Path(code): Path<String>, Form(posted): Form<Fields
     Ok(Redirect::to(&format!("/services/{code}/form/{path}")).into_response())
 }
 
-async fn reorder(editor: Editor, Path(code): Path<String>, Form(posted): Form<Fields>) -> PageResult {
+async fn reorder(editor: SignedIn, Path(code): Path<String>, posted: Posted) -> PageResult {
     let l = editor.l;
     let (button, path, to) = inputs::read_move(&posted).ok_or_else(|| PageError::not_found(l))?;
     work::change(&editor, &code, |draft| {

@@ -4,17 +4,12 @@ use super::{
     Choices,
     problems::Placed,
     properties::{Group, Kind, Options, Property, keyed},
-    sheet::Values,
 };
 use crate::{
-    screens::{admin::fields::Fields, rules},
+    prelude::*,
+    screens::rules,
     service_search::{SITUATIONS, situation_name},
-    ui::{
-        Language, labels,
-        parts::{Field, field},
-    },
 };
-use maud::{Markup, html};
 
 /// Returns a property's label with the title of its group.
 pub fn full_label(l: Language, group: &Group, property: &Property) -> String {
@@ -85,7 +80,7 @@ pub fn shown(l: Language, kind: Kind, value: &str, choices: &Choices) -> String 
 }
 
 /// Stores what a page posted for these groups.
-pub fn read(groups: &'static [Group], posted: &Fields, values: &mut Values) {
+pub fn read(groups: &'static [Group], posted: &Posted, values: &mut Fields) {
     for (_, property, key) in keyed(groups) {
         let typed: Vec<&str> = posted.all(&key).collect();
         // Boxes are posted in the page's order, and a list always posts its first option. Neither is a change.
@@ -98,7 +93,7 @@ pub fn read(groups: &'static [Group], posted: &Fields, values: &mut Values) {
             _ => false,
         };
         if !unchanged {
-            values.set(&key, &typed.join("\n"));
+            values.put(&key, &typed.join("\n"));
         }
     }
 }
@@ -111,7 +106,7 @@ pub fn error<'a>(problems: &'a [Placed], input: &str) -> &'a str {
 pub fn groups(
     l: Language,
     groups: &[Group],
-    values: &Values,
+    values: &Fields,
     choices: &Choices,
     problems: &[Placed],
 ) -> Markup {
@@ -223,7 +218,7 @@ pub enum Direction {
 }
 
 /// Reads a press of one of the [`move_buttons`]: the button's name, the item and its new place.
-pub fn read_move(posted: &Fields) -> Option<(&'static str, &str, usize)> {
+pub fn read_move(posted: &Posted) -> Option<(&'static str, &str, usize)> {
     ["up", "down"].into_iter().find_map(|button| {
         let (place, item) = posted.get(button).split_once(' ')?;
         Some((button, item, place.parse().ok()?))
@@ -238,11 +233,11 @@ mod tests {
     #[test]
     fn a_page_changes_only_its_own_values() {
         let parties = SECTIONS.iter().find(|section| section.slug == "parties").expect("a section");
-        let mut values = Values::default();
+        let mut values = Fields::default();
         for (key, value) in [("name.ru", "Справка"), ("receivers", "4\n1"), ("representative", "1")] {
-            values.set(key, value);
+            values.put(key, value);
         }
-        let posted = Fields(["1", "4"].map(|kind| ("receivers".to_owned(), kind.to_owned())).into());
+        let posted = Posted(["1", "4"].map(|kind| ("receivers".to_owned(), kind.to_owned())).into());
         read(parties.groups, &posted, &mut values);
         assert_eq!(
             ["name.ru", "receivers", "representative"].map(|key| values.get(key)),

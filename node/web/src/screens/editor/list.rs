@@ -7,37 +7,19 @@ use super::{
     sheet::{Sheet, new_code, one_line},
     work::{self, Draft, Work},
 };
-use crate::{
-    error::{PageError, PageResult},
-    routing::{get, get_post},
-    screens::{names, url_with},
-    server::App,
-    ui::{
-        labels, page,
-        parts::{Field, empty_message, field, request},
-        time,
-    },
-    visit::Editor,
-};
-use axum::{
-    Form, Router,
-    extract::Query,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
+use crate::{prelude::*, screens::names};
 use okno_application::limits::CODE_MAX;
-use serde::Deserialize;
-use std::sync::Arc;
 
 const PAGE_SIZE: usize = 40;
 /// The addresses below `/services` that are not services.
 const RESERVED: [&str; 3] = ["new", "find", "import"];
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/services", get(show))
-        .route("/services/find", get(found))
-        .route("/services/new", get_post(ask, create))
+pub fn routes() -> Pages {
+    Pages::new().route("/services", EDITORS, get(show)).route("/services/find", EDITORS, get(found)).route(
+        "/services/new",
+        EDITORS,
+        get_post(ask, create),
+    )
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -48,7 +30,7 @@ struct Search {
     skip: usize,
 }
 
-async fn show(editor: Editor, Query(search): Query<Search>) -> PageResult<Markup> {
+async fn show(editor: SignedIn, Query(search): Query<Search>) -> PageResult<Markup> {
     let l = editor.l;
     let (rows, started) = tokio::try_join!(rows(&editor, &search), work::index(&editor))?;
     let title = l.t("Услуги", "Services");
@@ -78,11 +60,11 @@ async fn show(editor: Editor, Query(search): Query<Search>) -> PageResult<Markup
     Ok(page::full(&editor, title, content))
 }
 
-async fn found(editor: Editor, Query(search): Query<Search>) -> PageResult<Markup> {
+async fn found(editor: SignedIn, Query(search): Query<Search>) -> PageResult<Markup> {
     rows(&editor, &search).await
 }
 
-async fn rows(editor: &Editor, search: &Search) -> PageResult<Markup> {
+async fn rows(editor: &SignedIn, search: &Search) -> PageResult<Markup> {
     let l = editor.l;
     let (list, titles) =
         tokio::try_join!(names::service_list(&editor.visit), names::service_titles(&editor.visit))?;
@@ -99,11 +81,11 @@ async fn rows(editor: &Editor, search: &Search) -> PageResult<Markup> {
         @if found.is_empty() { (empty_message(l.t("Таких услуг нет", "There are no such services"))) } @else {
             p role="status" { (l.t("Найдено: ", "Found: ")) (found.len()) }
             table {
-                thead { tr { th { (l.t("Услуга", "Service")) } th { (l.t("Ведомство", "Authority")) } th { (l.t("Маршрут", "Route")) } } }
+                (columns(l, &[Column::Text("Услуга", "Service"), Column::Text("Ведомство", "Authority"), Column::Text("Маршрут", "Route")]))
                 tbody { @for one in found.iter().skip(search.skip).take(PAGE_SIZE) { tr {
                     th scope="row" {
                         a href=(format!("/services/{}", one.code)) { (names::named(&titles, &one.code)) }
-                        @if !one.parent.is_empty() { " " span.tag { (l.t("вариант", "variant")) } }
+                        @if !one.parent.is_empty() { " " (Tag::Plain.of(l.t("вариант", "variant"))) }
                         @if !one.active { " " span.tag.bad { (l.t("приём закрыт", "closed")) } }
                     }
                     td { (labels::text(l, one.authority_name.as_ref())) }
@@ -134,23 +116,23 @@ struct NewService {
 
 impl NewService {
     /// Returns what the new service starts with.
-    async fn template(&self, editor: &Editor) -> PageResult<Sheet> {
+    async fn template(&self, editor: &SignedIn) -> PageResult<Sheet> {
         if self.from.is_empty() {
             return Ok(convert::blank());
         }
         let mut sheet = Work::load(editor, &self.from).await?.draft.sheet;
         // A variant of a variant belongs to the same main service.
         if !self.variant.is_empty() && sheet.values.get("parent").is_empty() {
-            sheet.values.set("parent", &self.from);
+            sheet.values.put("parent", &self.from);
         }
         for key in ["name.en", "short_name.ru", "short_name.en", "registry_ids"] {
-            sheet.values.set(key, "");
+            sheet.values.put(key, "");
         }
         Ok(sheet)
     }
 }
 
-async fn ask(editor: Editor, Query(new): Query<NewService>) -> PageResult<Markup> {
+async fn ask(editor: SignedIn, Query(new): Query<NewService>) -> PageResult<Markup> {
     let l = editor.l;
     let template = new.template(&editor).await?;
     let title = match (new.from.is_empty(), new.variant.is_empty()) {
@@ -181,7 +163,7 @@ fn is_code(code: &str) -> bool {
         && code.chars().all(legal)
 }
 
-async fn create(editor: Editor, Form(new): Form<NewService>) -> PageResult {
+async fn create(editor: SignedIn, Form(new): Form<NewService>) -> PageResult {
     let l = editor.l;
     let wrong = |field: &str, text: &str| PageError::new(l, "").with_field(field, text);
     let (name, typed) = (one_line(&new.name), new.code.trim().to_lowercase());
@@ -198,7 +180,7 @@ async fn create(editor: Editor, Form(new): Form<NewService>) -> PageResult {
         ));
     }
     let mut sheet = new.template(&editor).await?;
-    sheet.values.set("name.ru", &name);
+    sheet.values.put("name.ru", &name);
     let published = names::service_titles(&editor.visit).await?;
     let mut taken = Vec::from(RESERVED.map(str::to_owned));
     let code = loop {

@@ -19,29 +19,17 @@ mod tree;
 mod trial;
 mod work;
 
-use crate::screens::directory;
 use crate::{
-    error::PageResult,
-    screens::names,
-    server::App,
-    ui::{Language, labels, page, parts::note},
-    visit::SignedIn,
-};
-use axum::{
-    Router,
-    response::{IntoResponse, Redirect, Response},
+    prelude::*,
+    screens::{directory, names},
 };
 use http::StatusCode;
 use inputs::Direction;
-use maud::{Markup, html};
-use okno_client::v1;
 use properties::SECTIONS;
-use serde::Deserialize;
-use std::sync::Arc;
 use work::Work;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
+pub fn routes() -> Pages {
+    Pages::new()
         .merge(list::routes())
         .merge(editions::routes())
         .merge(sections::routes())
@@ -160,7 +148,7 @@ fn frame(signed: &SignedIn, work: &Work, page: &str, title: &str, content: Marku
     let name = names::clipped(work.sheet().title(), names::TITLE_MAX);
     let body = html! {
         h1 { (title) }
-        p.subject { (name) @if work.in_progress { " " span.tag.soon { (l.t("черновик", "draft")) } } }
+        p.subject { (name) @if work.in_progress { " " (Tag::Soon.of(l.t("черновик", "draft"))) } }
         nav.states.unprinted aria-label=(l.t("Страницы услуги", "The service's pages")) {
             a href=(work.url("")) aria-current=[page.is_empty().then_some("page")] { (l.t("Обзор", "Overview")) }
             @for (own, label) in pages {

@@ -8,14 +8,7 @@ use super::{
     tree,
     work::{Work, today},
 };
-use crate::{
-    error::PageResult,
-    forms,
-    ui::{Language, labels},
-    visit::SignedIn,
-};
-use maud::{Markup, html};
-use okno_client::v1;
+use crate::prelude::*;
 
 /// A problem with the place where it is corrected.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

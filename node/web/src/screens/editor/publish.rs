@@ -5,32 +5,14 @@ use super::{
     sheet::Sheet,
     work::{self, Edition, Work},
 };
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get_post, post},
-    screens::url_with,
-    server::App,
-    ui::{
-        parts::{Field, empty_message, field, note, request},
-        time,
-    },
-    visit::Editor,
-};
-use axum::{
-    Form, Router,
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
-use std::sync::Arc;
+use crate::prelude::*;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/services/{code}/publish", get_post(show, publish))
-        .route("/services/{code}/merge", post(merge))
+pub fn routes() -> Pages {
+    Pages::new().route("/services/{code}/publish", EDITORS, get_post(show, publish)).route(
+        "/services/{code}/merge",
+        EDITORS,
+        post(merge),
+    )
 }
 
 /// Returns the sheet as it would read after publishing, so that a mere respelling is no difference.
@@ -42,17 +24,17 @@ fn normalized(work: &Work, choices: &Choices) -> Sheet {
     }
     let mut sheet = convert::to_sheet(&service, work.form().clone());
     if let Some(new) = service.authority.filter(|own| !choices.authorities.contains(own)) {
-        sheet.values.set("authority", &new.name.unwrap_or_default().ru);
+        sheet.values.put("authority", &new.name.unwrap_or_default().ru);
     }
     sheet
 }
 
 /// Returns the sheet of the edition on which the work is based.
-async fn base_sheet(editor: &Editor, code: &str, base: u32) -> PageResult<Sheet> {
+async fn base_sheet(editor: &SignedIn, code: &str, base: u32) -> PageResult<Sheet> {
     Ok(Edition::read(editor, code, Some(base)).await?.map(|base| base.sheet).unwrap_or_default())
 }
 
-async fn show(editor: Editor, Path(code): Path<String>) -> PageResult<Markup> {
+async fn show(editor: SignedIn, Path(code): Path<String>) -> PageResult<Markup> {
     let l = editor.l;
     let title = l.t("Публикация", "Publication");
     let (work, choices, current) = tokio::try_join!(
@@ -119,7 +101,7 @@ struct Publication {
     from: String,
 }
 
-async fn publish(editor: Editor, Path(code): Path<String>, Form(posted): Form<Publication>) -> PageResult {
+async fn publish(editor: SignedIn, Path(code): Path<String>, Form(posted): Form<Publication>) -> PageResult {
     let l = editor.l;
     let (work, choices) = tokio::try_join!(Work::load(&editor, &code), Choices::load(&editor))?;
     let done = Redirect::to(&work.url("?published=1")).into_response();
@@ -177,7 +159,7 @@ async fn publish(editor: Editor, Path(code): Path<String>, Form(posted): Form<Pu
     Ok(done)
 }
 
-async fn merge(editor: Editor, Path(code): Path<String>) -> PageResult {
+async fn merge(editor: SignedIn, Path(code): Path<String>) -> PageResult {
     let work = Work::load(&editor, &code).await?;
     if let (Some(base), Some(latest)) = (work.draft.base, Edition::latest(&editor, &code).await?) {
         let before = base_sheet(&editor, &code, base).await?;

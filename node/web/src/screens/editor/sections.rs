@@ -5,30 +5,16 @@ use super::{
     problems::{self, Placed},
     properties::{Kind, List, SECTIONS, Section, keyed},
     save_button,
-    sheet::{Values, find, move_to},
+    sheet::{find, move_to},
     work::{self, Work},
 };
-use crate::{
-    error::{PageError, PageResult},
-    routing::{get_post, post},
-    screens::{admin::fields::Fields, url_with},
-    server::App,
-    ui::{Language, parts::Field},
-    visit::Editor,
-};
-use axum::{
-    Form, Router,
-    extract::{Path, Query},
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use std::sync::Arc;
+use crate::prelude::*;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/services/{code}/edit/{section}", get_post(show, save))
-        .route("/services/{code}/edit/{section}/move", post(reorder))
-        .route("/services/{code}/edit/{section}/{list}/{entry}", get_post(show_entry, save_entry))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/services/{code}/edit/{section}", EDITORS, get_post(show, save))
+        .route("/services/{code}/edit/{section}/move", EDITORS, post(reorder))
+        .route("/services/{code}/edit/{section}/{list}/{entry}", EDITORS, get_post(show_entry, save_entry))
 }
 
 fn section(l: Language, slug: &str) -> PageResult<&'static Section> {
@@ -45,7 +31,7 @@ fn entry_gone(l: Language) -> PageError {
 
 /// Returns the problems of a page and of the pages below it, if the address asks for a check.
 async fn problems_under(
-    editor: &Editor,
+    editor: &SignedIn,
     work: &Work,
     choices: &Choices,
     shown: &Shown,
@@ -60,7 +46,7 @@ async fn problems_under(
 }
 
 async fn show(
-    editor: Editor,
+    editor: SignedIn,
     Path((code, slug)): Path<(String, String)>,
     Query(shown): Query<Shown>,
 ) -> PageResult<Markup> {
@@ -128,7 +114,7 @@ fn entries(
 }
 
 /// Describes an entry's main values in one line.
-fn summary(l: Language, list: &List, entry: &Values, choices: &Choices) -> String {
+fn summary(l: Language, list: &List, entry: &Fields, choices: &Choices) -> String {
     let main = keyed(list.groups).filter(|(group, _, key)| !group.folded && !key.starts_with("name."));
     let parts = main.filter(|(.., key)| !entry.get(key).is_empty()).map(|(_, property, key)| {
         let label = l.t(property.label.0, property.label.1).to_lowercase();
@@ -141,10 +127,10 @@ fn summary(l: Language, list: &List, entry: &Values, choices: &Choices) -> Strin
 }
 
 async fn save(
-    editor: Editor,
+    editor: SignedIn,
     Path((code, slug)): Path<(String, String)>,
     Query(shown): Query<Shown>,
-    Form(posted): Form<Fields>,
+    posted: Posted,
 ) -> PageResult {
     let section = section(editor.l, &slug)?;
     work::change(&editor, &code, |draft| {
@@ -152,11 +138,11 @@ async fn save(
         inputs::read(section.groups, &posted, &mut sheet.values);
         for list in section.lists {
             let add = format!("add.{}", list.key);
-            sheet.values.set(&add, posted.get(&add));
+            sheet.values.put(&add, posted.get(&add));
             // An autosave stores half-typed names without adding them.
             if shown.autosave.is_empty() {
                 sheet.values.lines(&add).iter().for_each(|name| sheet.add_entry(list, name));
-                sheet.values.set(&add, "");
+                sheet.values.put(&add, "");
             }
         }
         Ok(())
@@ -165,11 +151,7 @@ async fn save(
     Ok(shown.saved(&format!("/services/{code}/edit/{slug}")))
 }
 
-async fn reorder(
-    editor: Editor,
-    Path((code, slug)): Path<(String, String)>,
-    Form(posted): Form<Fields>,
-) -> PageResult {
+async fn reorder(editor: SignedIn, Path((code, slug)): Path<(String, String)>, posted: Posted) -> PageResult {
     let l = editor.l;
     let (button, item, to) = inputs::read_move(&posted).ok_or_else(|| PageError::not_found(l))?;
     let (key, entry) = item.split_once('/').unwrap_or_default();
@@ -188,7 +170,7 @@ async fn reorder(
 type EntryPath = Path<(String, String, String, String)>;
 
 async fn show_entry(
-    editor: Editor,
+    editor: SignedIn,
     Path((code, slug, key, entry)): EntryPath,
     Query(shown): Query<Shown>,
 ) -> PageResult<Markup> {
@@ -213,16 +195,16 @@ async fn show_entry(
 }
 
 async fn save_entry(
-    editor: Editor,
+    editor: SignedIn,
     Path((code, slug, key, entry)): EntryPath,
     Query(shown): Query<Shown>,
-    Form(posted): Form<Fields>,
+    posted: Posted,
 ) -> PageResult {
     let l = editor.l;
     let list = list(l, &slug, &key)?;
     work::change(&editor, &code, |draft| {
         let entries = draft.sheet.entries_mut(list.key);
-        if posted.has("remove") {
+        if posted.is_set("remove") {
             entries.retain(|one| one.get("code") != entry);
         } else {
             let place = find(entries, &entry).ok_or_else(|| entry_gone(l))?;

@@ -2,65 +2,29 @@
 //! corrected later.
 
 use super::properties::List;
-use crate::screens::admin::fields::latin;
+pub use crate::forms::one_line;
+use crate::{prelude::*, screens::admin::fields::latin};
 use okno_application::{Form, documents};
-use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use serde::Serialize;
+use std::collections::BTreeMap;
 
 /// The length at which a generated code is cut, before a number makes it unique.
 const CODE_LEN: usize = 32;
 
-/// Typed texts by key. An empty text is not stored, and several values of one key are separate lines.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct Values(BTreeMap<String, String>);
-
-impl Values {
-    pub fn get(&self, key: &str) -> &str {
-        self.0.get(key).map_or("", String::as_str)
-    }
-
-    pub fn set(&mut self, key: &str, value: &str) {
-        match value.trim() {
-            "" => self.0.remove(key),
-            value => self.0.insert(key.to_owned(), value.replace("\r\n", "\n")),
-        };
-    }
-
-    /// Returns the non-empty lines of a value.
-    pub fn lines(&self, key: &str) -> Vec<String> {
-        self.get(key).lines().map(one_line).filter(|line| !line.is_empty()).collect()
-    }
-
-    /// Returns true if any key with this prefix has a value.
-    pub fn has_under(&self, prefix: &str) -> bool {
-        self.0.keys().any(|key| key.starts_with(prefix))
-    }
-
-    /// Takes over the changes from `base` to `theirs` for every key that is unchanged here.
-    fn merge(&mut self, base: &Self, theirs: &Self) {
-        for key in base.0.keys().chain(theirs.0.keys()).collect::<BTreeSet<_>>() {
-            if self.get(key) == base.get(key) {
-                self.set(key, theirs.get(key));
-            }
-        }
-    }
-}
-
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sheet {
-    pub values: Values,
+    pub values: Fields,
     /// The entries of each list. Every entry has a `code`.
-    pub lists: BTreeMap<String, Vec<Values>>,
+    pub lists: BTreeMap<String, Vec<Fields>>,
     pub form: Form,
 }
 
 impl Sheet {
-    pub fn entries(&self, list: &str) -> &[Values] {
+    pub fn entries(&self, list: &str) -> &[Fields] {
         self.lists.get(list).map_or(&[], Vec::as_slice)
     }
 
-    pub fn entries_mut(&mut self, list: &str) -> &mut Vec<Values> {
+    pub fn entries_mut(&mut self, list: &str) -> &mut Vec<Fields> {
         self.lists.entry(list.to_owned()).or_default()
     }
 
@@ -80,19 +44,19 @@ impl Sheet {
         if entries.iter().any(|entry| entry.get("name.ru") == name) {
             return;
         }
-        let mut entry = Values::default();
-        entry.set("code", &new_code(name, '-', |code| find(entries, code).is_some()));
-        entry.set("name.ru", name);
+        let mut entry = Fields::default();
+        entry.put("code", &new_code(name, '-', |code| find(entries, code).is_some()));
+        entry.put("name.ru", name);
         for (key, value) in list.defaults {
-            entry.set(key, value);
+            entry.put(key, value);
         }
         // The reception knows the shared kinds of document by their codes.
         if let Some(kind) = documents::named(name)
             .filter(|kind| list.key == "documents" && find(entries, kind.code).is_none())
         {
-            entry.set("code", kind.code);
-            entry.set("name.en", kind.name_en);
-            entry.set("returned", if kind.returned { "1" } else { "" });
+            entry.put("code", kind.code);
+            entry.put("name.en", kind.name_en);
+            entry.put("returned", if kind.returned { "1" } else { "" });
         }
         entries.push(entry);
     }
@@ -100,7 +64,7 @@ impl Sheet {
     /// Takes over what somebody else changed between `base` and `theirs`. Where both sides changed the same
     /// value, or both changed the form, this sheet wins.
     pub fn merge(&mut self, base: &Self, theirs: &Self) {
-        self.values.merge(&base.values, &theirs.values);
+        self.values.rebase(&base.values, &theirs.values);
         for (list, their_entries) in &theirs.lists {
             let (old, own) = (base.entries(list), self.entries_mut(list));
             if own.as_slice() == old {
@@ -111,7 +75,7 @@ impl Sheet {
             for their in their_entries {
                 let code = their.get("code");
                 match (find(old, code), find(own, code)) {
-                    (Some(before), Some(place)) => own[place].merge(&old[before], their),
+                    (Some(before), Some(place)) => own[place].rebase(&old[before], their),
                     (None, None) => own.push(their.clone()),
                     _ => {}
                 }
@@ -124,7 +88,7 @@ impl Sheet {
 }
 
 /// Returns the position of the entry with this code.
-pub fn find(entries: &[Values], code: &str) -> Option<usize> {
+pub fn find(entries: &[Fields], code: &str) -> Option<usize> {
     entries.iter().position(|entry| entry.get("code") == code)
 }
 
@@ -132,12 +96,6 @@ pub fn find(entries: &[Values], code: &str) -> Option<usize> {
 pub fn move_to<T>(items: &mut Vec<T>, from: usize, to: usize) {
     let item = items.remove(from);
     items.insert(to.min(items.len()), item);
-}
-
-/// Replaces the line breaks and tabs of pasted text with spaces.
-pub fn one_line(text: &str) -> String {
-    let parts = text.split(char::is_control).map(str::trim).filter(|part| !part.is_empty());
-    parts.collect::<Vec<_>>().join(" ")
 }
 
 /// Generates a code from a name: its first words in Latin letters, and a number if that code is `taken`.
@@ -185,17 +143,17 @@ mod tests {
     fn a_merge_has_the_changes_of_both_sides() {
         let list = SECTIONS.iter().flat_map(|section| section.lists).next().expect("a list");
         let mut base = Sheet::default();
-        base.values.set("department", "Первый отдел");
+        base.values.put("department", "Первый отдел");
         for name in ["1. Продавец", "2) Свидетель", "Продавец"] {
             base.add_entry(list, name);
         }
         let (mut own, mut theirs) = (base.clone(), base.clone());
-        own.values.set("execution.days", "7");
+        own.values.put("execution.days", "7");
         own.add_entry(list, "Покупатель");
-        theirs.values.set("execution.days", "9");
-        theirs.values.set("department", "");
+        theirs.values.put("execution.days", "9");
+        theirs.values.put("department", "");
         theirs.entries_mut(list.key).pop();
-        theirs.entries_mut(list.key)[0].set("max", "2");
+        theirs.entries_mut(list.key)[0].put("max", "2");
         theirs.add_entry(list, "Ребёнок");
         own.merge(&base, &theirs);
         assert_eq!((own.values.get("execution.days"), own.values.get("department")), ("7", ""));

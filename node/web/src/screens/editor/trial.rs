@@ -2,34 +2,26 @@
 
 use super::{Choices, frame, problems, work::Work};
 use crate::{
-    error::PageResult,
-    routing::{get, get_post},
-    screens::{admin::fields::Fields, prints, rules},
-    server::App,
-    ui::{
-        application, labels,
-        parts::{empty_message, note},
-    },
-    visit::Editor,
+    prelude::*,
+    screens::{prints, rules},
+    ui::application,
 };
-use axum::{Form, Router, extract::Path};
-use maud::{Markup, html};
 use okno_application::{
     Answers, Problem,
     rules::{answer_facts, subject},
 };
-use okno_client::v1;
-use std::sync::Arc;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/services/{code}/try", get_post(show, submit))
-        .route("/services/{code}/printout", get(printout))
+pub fn routes() -> Pages {
+    Pages::new().route("/services/{code}/try", EDITORS, get_post(show, submit)).route(
+        "/services/{code}/printout",
+        EDITORS,
+        get(printout),
+    )
 }
 
 /// Renders the form with answers. `outcome` is displayed above it.
 fn page(
-    editor: &Editor,
+    editor: &SignedIn,
     work: &Work,
     (answers, facts): (&Answers, &[String]),
     wrong: &[Problem],
@@ -66,7 +58,7 @@ fn page(
     frame(editor, work, "/try", l.t("Проба заявления", "Trial of the form"), content)
 }
 
-async fn show(editor: Editor, Path(code): Path<String>) -> PageResult<Markup> {
+async fn show(editor: SignedIn, Path(code): Path<String>) -> PageResult<Markup> {
     let work = Work::load(&editor, &code).await?;
     Ok(page(
         &editor,
@@ -77,7 +69,7 @@ async fn show(editor: Editor, Path(code): Path<String>) -> PageResult<Markup> {
     ))
 }
 
-async fn submit(editor: Editor, Path(code): Path<String>, Form(posted): Form<Fields>) -> PageResult<Markup> {
+async fn submit(editor: SignedIn, Path(code): Path<String>, posted: Posted) -> PageResult<Markup> {
     let l = editor.l;
     let work = Work::load(&editor, &code).await?;
     let pairs = posted.0.iter().map(|(name, value)| (name.as_str(), value.as_str()));
@@ -106,7 +98,7 @@ async fn submit(editor: Editor, Path(code): Path<String>, Form(posted): Form<Fie
 }
 
 /// Renders what the rules give for these facts, or the problems of the rules.
-async fn consequences(editor: &Editor, work: &Work, facts: &[String]) -> PageResult<Markup> {
+async fn consequences(editor: &SignedIn, work: &Work, facts: &[String]) -> PageResult<Markup> {
     let (l, choices) = (editor.l, Choices::load(editor).await?);
     let service = problems::definition(work, &choices).0.service.unwrap_or_default();
     if service.rules.is_empty() {
@@ -136,7 +128,7 @@ async fn consequences(editor: &Editor, work: &Work, facts: &[String]) -> PageRes
 }
 
 /// Renders the printed application, or the problems that prevent it. Empty answers are made up by the cluster.
-async fn sheet(editor: &Editor, work: &Work, answers_json: String) -> PageResult<Markup> {
+async fn sheet(editor: &SignedIn, work: &Work, answers_json: String) -> PageResult<Markup> {
     let l = editor.l;
     let (definition, found) = problems::definition(work, &Choices::load(editor).await?);
     let request = v1::PreviewApplicationRequest { read: None, definition: Some(definition), answers_json };
@@ -149,7 +141,7 @@ async fn sheet(editor: &Editor, work: &Work, answers_json: String) -> PageResult
     })
 }
 
-async fn printout(editor: Editor, Path(code): Path<String>) -> PageResult<Markup> {
+async fn printout(editor: SignedIn, Path(code): Path<String>) -> PageResult<Markup> {
     let work = Work::load(&editor, &code).await?;
     let content = sheet(&editor, &work, String::new()).await?;
     Ok(frame(

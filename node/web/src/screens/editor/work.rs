@@ -2,17 +2,10 @@
 //! reload and a change of node. Another draft lists the services that have one.
 
 use super::{convert, sheet::Sheet};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    screens::cases::answers::parse_form,
-    ui::time,
-    visit::SignedIn,
-};
+use crate::{prelude::*, screens::cases::answers::parse_form};
 use jiff::{ToSpan, civil::Date};
 use okno_application::Form;
-use okno_client::v1;
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde::{Serialize, de::DeserializeOwned};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
@@ -43,7 +36,7 @@ impl Edition {
             with_schema: false,
         };
         let found = match signed.call(request).await {
-            Err(error) if error.is("SERVICE_UNKNOWN") => return Ok(None),
+            Err(error) if error.is(reason::SERVICE_UNKNOWN) => return Ok(None),
             found => found?,
         };
         let service = found.service.unwrap_or_default();
@@ -129,7 +122,7 @@ pub async fn change<T>(
             return Ok(result);
         }
         match save(signed, code, &draft, work.revision).await {
-            Err(error) if error.is("DRAFT_CHANGED") && attempts < ATTEMPTS_MAX => attempts += 1,
+            Err(error) if error.is(reason::DRAFT_CHANGED) && attempts < ATTEMPTS_MAX => attempts += 1,
             saved => return saved.map(|()| result),
         }
     }
@@ -181,7 +174,7 @@ async fn update_index(signed: &SignedIn, code: &str, started: Option<Started>) -
         index.remove(code);
         index.extend(started.clone().map(|started| (code.to_owned(), started)));
         match put(signed, INDEX, &index, revision).await {
-            Err(error) if error.is("DRAFT_CHANGED") && attempts < ATTEMPTS_MAX => attempts += 1,
+            Err(error) if error.is(reason::DRAFT_CHANGED) && attempts < ATTEMPTS_MAX => attempts += 1,
             saved => return saved,
         }
     }

@@ -1,18 +1,10 @@
 //! Serves files to the browser, either whole as downloads or page by page as images.
 
 use super::sanitize_name;
-use crate::{
-    error::{PageError, PageResult},
-    visit::SignedIn,
-};
-use axum::{
-    body::{Body, Bytes},
-    extract::{Path, Query},
-    response::IntoResponse,
-};
+use crate::prelude::*;
+use axum::body::{Body, Bytes};
 use http::{HeaderMap, StatusCode, header};
-use okno_client::{CallError, CallOptions, v1};
-use serde::Deserialize;
+use okno_client::{CallError, CallOptions};
 use std::{io, time::Duration};
 
 /// The number of bytes fetched at a time and buffered for a browser. All pages share one connection to the

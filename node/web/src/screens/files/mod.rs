@@ -15,17 +15,9 @@ mod upload_form;
 
 pub use upload_form::UploadForm;
 
-use super::url_with;
-use crate::{
-    error::PageResult,
-    routing::{get, post},
-    server::App,
-    ui::Language,
-    visit::{EDITOR_ROLES, SignedIn},
-};
-use axum::{Router, extract::DefaultBodyLimit, handler::Handler, routing::MethodRouter};
-use maud::{Markup, html};
-use okno_client::v1::{self, FileRef};
+use crate::{prelude::*, server::App};
+use axum::{extract::DefaultBodyLimit, handler::Handler, routing::MethodRouter};
+use okno_client::v1::FileRef;
 use std::sync::Arc;
 
 /// The file extensions that the browser's dialog offers by default. The cluster validates files by their
@@ -40,20 +32,20 @@ pub const SIGNATURE: &str = "application/pkcs7-signature";
 /// never exceeds it.
 const FORM_BYTES_MAX: usize = 1 << 30;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/files/uploads/piece", post(pieces::piece))
-        .route("/files/uploads/finish", post(pieces::finish))
-        .route("/files/{id}", get(download::download))
-        .route("/files/{id}/pages/{page}", get(download::picture))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/files/uploads/piece", STAFF, post(pieces::piece))
+        .route("/files/uploads/finish", STAFF, post(pieces::finish))
+        .route("/files/{id}", STAFF, get(download::download))
+        .route("/files/{id}/pages/{page}", STAFF, get(download::picture))
 }
 
 /// Returns the office for which a person uploads. Those who edit services upload only official blanks, which
 /// belong to all offices.
 fn upload_office(signed: &SignedIn) -> PageResult<String> {
-    if signed.require_role(EDITOR_ROLES).is_ok() {
+    if signed.is_among(EDITORS) {
         Ok("*".to_owned())
-    } else if signed.require_role(super::authority::ROLES).is_ok() {
+    } else if signed.is_among(AUTHORITIES) {
         Ok(String::new())
     } else {
         Ok(signed.office()?.code.clone())

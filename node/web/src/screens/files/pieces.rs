@@ -2,16 +2,10 @@
 //! unchanged.
 
 use super::{sanitize_name, upload_office};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    visit::SignedIn,
-};
-use axum::{Json, body::Bytes, extract::Query};
+use crate::prelude::*;
+use axum::{Json, body::Bytes};
 use base64::{Engine, prelude::BASE64_STANDARD};
 use http::StatusCode;
-use okno_client::v1;
-use serde::Deserialize;
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]

@@ -3,17 +3,10 @@
 //! chunks.
 
 use super::{sanitize_name, upload_office};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    server::App,
-    visit::{AuthRejection, SignedIn},
-};
-use axum::extract::{FromRequest, FromRequestParts, Multipart, Request, multipart::Field};
-use okno_client::{
-    CallOptions,
-    v1::{self, FileRef},
-};
+use crate::{prelude::*, server::App, visit::AuthRejection};
+use axum::extract::FromRequestParts;
+use axum::extract::{FromRequest, Multipart, Request, multipart::Field};
+use okno_client::{CallOptions, v1::FileRef};
 use sha2::{Digest, Sha256};
 use std::{sync::Arc, time::Duration};
 

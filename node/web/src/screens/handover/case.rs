@@ -2,33 +2,17 @@
 //! the authority.
 
 use super::{inbox::documents_status, lacking, line_label};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::post,
-    screens::cases::{CASE_ROLES, offset},
-    server::App,
-    ui::{
-        Language,
-        parts::{Field, action_form, field, offline_section, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{Form, Router, extract::Path, response::Redirect};
-use maud::{Markup, html};
+use crate::{prelude::*, screens::cases::offset, ui::parts::offline_section};
 use okno_client::v1::{
-    self, CaseState,
+    CaseState,
     review_application_request::{AskForPapers, Refuse, Verdict},
 };
-use serde::Deserialize;
-use std::sync::Arc;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/cases/{id}/ask-for-papers", post(request_documents))
-        .route("/cases/{id}/refuse", post(refuse))
-        .route("/cases/{id}/send-set", post(send))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/cases/{id}/ask-for-papers", CLERKS, post(request_documents))
+        .route("/cases/{id}/refuse", CLERKS, post(refuse))
+        .route("/cases/{id}/send-set", CLERKS, post(send))
 }
 
 /// Returns the "Not accepted" label if the office refused the application. The API reports such a case as
@@ -150,7 +134,6 @@ struct Fields {
 }
 
 async fn review(signed: &SignedIn, id: &str, request: &str, verdict: Verdict) -> PageResult<()> {
-    signed.require_role(CASE_ROLES)?;
     let meta = forms::meta(request, 0);
     signed
         .call(v1::ReviewApplicationRequest { meta, case_id: id.to_owned(), verdict: Some(verdict) })
@@ -188,7 +171,6 @@ async fn refuse(
 }
 
 async fn send(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields>) -> PageResult<Redirect> {
-    signed.require_role(CASE_ROLES)?;
     let request = v1::SendDocumentSetRequest {
         meta: forms::meta(&fields.request, 0),
         case_id: id.clone(),

@@ -1,28 +1,19 @@
 //! The courier's pages: the registers to pick up and to deliver, and the case numbers on each. They name no applicant.
 
 use super::{line_label, overview::unfinished, title};
-use crate::screens::directory;
 use crate::{
-    error::PageResult,
-    forms,
-    routing::{get, get_post},
-    screens::cases::catalogue::Titles,
-    server::App,
-    ui::{
-        labels, page,
-        parts::{Field, empty_message, field, request},
-    },
-    visit::SignedIn,
+    prelude::*,
+    screens::{cases::catalogue::Titles, directory},
 };
-use axum::{Form, Router, extract::Path, response::Redirect};
 use futures::future::try_join_all;
-use maud::{Markup, html};
-use okno_client::v1::{self, TransferLineState, TransferState};
-use serde::Deserialize;
-use std::sync::Arc;
+use okno_client::v1::{TransferLineState, TransferState};
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/courier", get(show)).route("/courier/{id}", get_post(register, hand_over))
+pub fn routes() -> Pages {
+    Pages::new().route("/courier", COURIERS, get(show)).route(
+        "/courier/{id}",
+        COURIERS,
+        get_post(register, hand_over),
+    )
 }
 
 /// The names and addresses of the places between which registers travel.
@@ -59,7 +50,6 @@ fn awaits_courier(transfer: &v1::Transfer) -> bool {
 }
 
 async fn show(signed: SignedIn) -> PageResult<Markup> {
-    signed.require_role(&["courier"])?;
     let l = signed.l;
     let lists: Vec<_> =
         signed.me.works_in.iter().map(|office| signed.call(unfinished(&office.code))).collect();
@@ -79,7 +69,10 @@ async fn show(signed: SignedIn) -> PageResult<Markup> {
                 h2 { (words) }
                 @if transfers.is_empty() { (empty_message(l.t("Таких реестров нет", "There are no such registers"))) } @else {
                     table {
-                        thead { tr { th { (l.t("Реестр", "Register")) } th { (l.t("Откуда", "From")) } th { (l.t("Куда", "To")) } th.number { (l.t("Дел", "Cases")) } } }
+                        (columns(l, &[
+                            Column::Text("Реестр", "Register"), Column::Text("Откуда", "From"), Column::Text("Куда", "To"),
+                            Column::Number("Дел", "Cases"),
+                        ]))
                         tbody { @for one in transfers {
                             tr {
                                 th scope="row" { a href=(format!("/courier/{}", one.transfer_id)) { (title(l, one)) } br; small { (one.taken_by) } }
@@ -95,7 +88,6 @@ async fn show(signed: SignedIn) -> PageResult<Markup> {
 }
 
 async fn register(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
-    signed.require_role(&["courier"])?;
     let l = signed.l;
     let fetch = signed.call(v1::GetTransferRequest { transfer_id: id, read: None });
     let (places, found) = tokio::try_join!(Places::load(&signed), fetch)?;

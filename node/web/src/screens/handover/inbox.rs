@@ -1,37 +1,22 @@
 //! The inbox: electronic applications that are waiting for an officer, who reviews each one on its case page.
 
-use crate::{
-    error::PageResult,
-    routing::get,
-    screens::{
-        cases::{CASE_ROLES, catalogue::Titles},
-        lists::every,
-    },
-    server::App,
-    ui::{Language, page, parts::empty_message, time},
-    visit::SignedIn,
-};
-use axum::Router;
-use maud::{Markup, html};
-use okno_client::v1;
-use std::sync::Arc;
+use crate::{prelude::*, screens::cases::catalogue::Titles};
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/inbox", get(show))
+pub fn routes() -> Pages {
+    Pages::new().route("/inbox", CLERKS, get(show))
 }
 
 /// Renders the status of the documents requested from an applicant: received, overdue or awaited. `today` is
 /// an ISO date.
 pub fn documents_status(l: Language, review: &v1::ApplicationReview, today: &str) -> Markup {
     html! {
-        @if review.papers_came { span.tag { (l.t("документы пришли", "papers came")) } }
+        @if review.papers_came { (Tag::Plain.of(l.t("документы пришли", "papers came"))) }
         @else if review.until.as_str() < today { span.tag.late { (l.t("срок прошёл ", "overdue since ")) (time::day(&review.until)) } }
         @else { span.tag.soon { (l.t("ждём до ", "awaited until ")) (time::day(&review.until)) } }
     }
 }
 
 async fn show(signed: SignedIn) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, signed.office()?);
     let titles = Titles::load(&signed).await?;
     let entries = every!(signed.call, ListInboxRequest { office: office.code.clone() }, entries);
@@ -43,10 +28,10 @@ async fn show(signed: SignedIn) -> PageResult<Markup> {
         html! {
             @if entries.is_empty() { (empty_message(l.t("Таких заявлений нет", "There are no such applications"))) } @else {
                 table {
-                    thead { tr {
-                        th { (l.t("Заявитель", "Applicant")) } th { (l.t("Услуга", "Service")) } th { (l.t("Пришло", "Came")) }
-                        th.number { (l.t("Документов", "Documents")) } th { (l.t("Состояние", "State")) }
-                    } }
+                    (columns(l, &[
+                        Column::Text("Заявитель", "Applicant"), Column::Text("Услуга", "Service"), Column::Text("Пришло", "Came"),
+                        Column::Number("Документов", "Documents"), Column::Text("Состояние", "State"),
+                    ]))
                     tbody { @for entry in entries {
                         @let case = entry.case.clone().unwrap_or_default();
                         tr {
@@ -54,7 +39,7 @@ async fn show(signed: SignedIn) -> PageResult<Markup> {
                             td { (titles.service(&case.service)) }
                             td { (time::moment(case.opened_at.as_ref(), office.utc_offset_minutes)) @if let Some(by) = &entry.opened_by { br; small { (by.id) } } }
                             td.number { (case.documents) }
-                            td { @match &entry.review { Some(review) => (documents_status(l, review, &today)), None => span.tag { (l.t("новое", "new")) } } }
+                            td { @match &entry.review { Some(review) => (documents_status(l, review, &today)), None => (Tag::Plain.of(l.t("новое", "new"))) } }
                         }
                     } }
                 }

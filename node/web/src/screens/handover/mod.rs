@@ -14,25 +14,12 @@ mod register;
 mod undo;
 mod unlisted;
 
-use super::cases::CASE_ROLES;
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    server::App,
-    ui::{
-        Language, labels,
-        parts::{Field, field, note, request},
-    },
-    visit::SignedIn,
-};
-use axum::{Router, http::StatusCode};
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseOutcome, TransferLineState, TransferPurpose, TransferState};
-use serde::Deserialize;
-use std::sync::Arc;
+use crate::prelude::*;
+use axum::http::StatusCode;
+use okno_client::v1::{CaseOutcome, TransferLineState, TransferPurpose, TransferState};
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
+pub fn routes() -> Pages {
+    Pages::new()
         .merge(overview::routes())
         .merge(register::routes())
         .merge(undo::routes())
@@ -79,10 +66,10 @@ impl ScanOutcome {
 fn refusal_text(l: Language, error: &PageError) -> String {
     let detail = |name: &str| error.details.get(name).map_or("", String::as_str);
     match error.reason.as_str() {
-        "CASE_ON_TRANSFER" => {
+        reason::CASE_ON_TRANSFER => {
             format!("{} {}", l.t("уже в реестре №", "already on register"), detail("transfer"))
         }
-        "CASE_NOT_ON_TRANSFER" => format!(
+        reason::CASE_NOT_ON_TRANSFER => format!(
             "{}. {}",
             error.text,
             l.t(
@@ -90,16 +77,16 @@ fn refusal_text(l: Language, error: &PageError) -> String {
                 "If it came from an authority, check it off on the page of transfers, or in the case if it has no register",
             )
         ),
-        "SET_INCOMPLETE" => l
+        reason::SET_INCOMPLETE => l
             .t(
                 "комплект неполон, дело не внесено. Дополните его или укажите причину в его строке ниже",
                 "the set is incomplete and was not added. Complete it, or give a reason in its row below",
             )
             .to_owned(),
-        "CASE_STEP_IMPOSSIBLE" if detail("state") == "suspended" => l
+        reason::CASE_STEP_IMPOSSIBLE if detail("state") == "suspended" => l
             .t("дело приостановлено, сначала возобновите его", "the case is suspended: resume it first")
             .to_owned(),
-        "FIELD_INVALID" if !detail("case").is_empty() => l
+        reason::FIELD_INVALID if !detail("case").is_empty() => l
             .t("это не номер дела, или в нём ошибка", "this is no case number, or there is a mistake in it")
             .to_owned(),
         _ => error.text.clone(),
@@ -150,7 +137,6 @@ fn return_form(l: Language, action: &str, scan: &ScanOutcome) -> Markup {
 /// Records a case's return from the authority on a transfer register. If `transfer_id` is empty, the register
 /// on which the case was sent is used.
 async fn check_off(signed: &SignedIn, transfer_id: &str, back: ReturnForm) -> PageResult<ScanOutcome> {
-    signed.require_role(CASE_ROLES)?;
     let (l, ready) = (signed.l, !back.ready.is_empty());
     let outcome = if back.refusal.trim().is_empty() { CaseOutcome::Result } else { CaseOutcome::Refusal };
     let request = v1::CheckOffCaseRequest {
@@ -164,7 +150,7 @@ async fn check_off(signed: &SignedIn, transfer_id: &str, back: ReturnForm) -> Pa
     };
     let answer = signed.call(request).await;
     if let Err(error) = &answer
-        && error.is("CASE_NOT_ON_TRANSFER")
+        && error.is(reason::CASE_NOT_ON_TRANSFER)
         && let Some(id) = error.details.get("case_id")
     {
         return unlisted::check_off(signed, id, &back).await;

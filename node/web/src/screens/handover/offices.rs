@@ -1,31 +1,18 @@
 //! Registers between offices: their sections of the overview, and receiving their cases.
 
 use super::{ReturnForm, ScanOutcome, overview::ready, register, scanner_field, title, undo};
-use crate::screens::lists::every;
 use crate::{
-    error::PageResult,
-    forms,
-    routing::post,
+    prelude::*,
     screens::{
-        cases::CASE_ROLES,
         names::{Names, named},
         region::{office_choices, open_office_names},
     },
-    server::App,
-    ui::{
-        Language, labels,
-        parts::{action_form, choice, request},
-        time,
-    },
-    visit::SignedIn,
 };
-use axum::{Form, Router, extract::Path};
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState, TransferLineState, TransferPurpose, TransferState};
-use std::{collections::BTreeMap, sync::Arc};
+use okno_client::v1::{CaseState, TransferLineState, TransferPurpose, TransferState};
+use std::collections::BTreeMap;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/transfers/{id}/receive", post(receive))
+pub fn routes() -> Pages {
+    Pages::new().route("/transfers/{id}/receive", CLERKS, post(receive))
 }
 
 /// Returns the office in which a waiting result is collected.
@@ -77,10 +64,10 @@ pub async fn sections(signed: &SignedIn, names: &Names, under_way: &[v1::Transfe
             section #incoming {
                 h2 { (l.t("В пути к нам", "On the way to us")) }
                 table {
-                    thead { tr {
-                        th { (l.t("Реестр", "Register")) } th { (l.t("Откуда", "From")) } th { (l.t("Курьер", "Courier")) }
-                        th.number { (l.t("Осталось принять", "To receive")) }
-                    } }
+                    (columns(l, &[
+                        Column::Text("Реестр", "Register"), Column::Text("Откуда", "From"), Column::Text("Курьер", "Courier"),
+                        Column::Number("Осталось принять", "To receive"),
+                    ]))
                     tbody { @for one in &incoming {
                         tr {
                             th scope="row" { a href=(format!("/transfers/{}", one.transfer_id)) { (title(l, one)) } }
@@ -96,7 +83,7 @@ pub async fn sections(signed: &SignedIn, names: &Names, under_way: &[v1::Transfe
             h2 { (l.t("В другие офисы", "To other offices")) }
             @if !by_office.is_empty() {
                 table {
-                    thead { tr { th { (l.t("Офис выдачи", "Collected in")) } th { (l.t("Результатов", "Results")) } th { span.unseen { (l.t("Действия", "Actions")) } } } }
+                    (columns(l, &[Column::Text("Офис выдачи", "Collected in"), Column::Text("Результатов", "Results"), Column::Actions]))
                     tbody { @for (office, count) in &by_office {
                         tr data-office=(office) {
                             th scope="row" { (named(names, office)) }
@@ -141,7 +128,6 @@ async fn receive(
     Path(id): Path<String>,
     Form(form): Form<ReturnForm>,
 ) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let (l, ready) = (signed.l, !form.ready.is_empty());
     let request = v1::CheckOffCaseRequest {
         meta: forms::meta(&form.request, 0),

@@ -2,37 +2,22 @@
 //! that return from authorities.
 
 use super::{ReturnForm, ScanOutcome, check_off, offices, return_form, state_label, title};
-use crate::screens::cases::papers;
 use crate::{
-    error::PageResult,
-    forms,
-    routing::{get, get_post, post},
+    prelude::*,
     screens::{
-        cases::{CASE_ROLES, catalogue::Titles},
-        lists::every,
+        cases::{catalogue::Titles, papers},
         names::{Names, named},
         region::office_names,
-        url_with,
     },
-    server::App,
-    ui::{
-        page,
-        parts::{action_form, empty_message},
-        time,
-    },
-    visit::SignedIn,
 };
-use axum::{Form, Router, extract::Query, response::Redirect};
-use maud::{Markup, html};
-use okno_client::v1::{self, TransferPurpose, TransferState};
-use serde::Deserialize;
-use std::{collections::BTreeMap, sync::Arc};
+use okno_client::v1::{TransferPurpose, TransferState};
+use std::collections::BTreeMap;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/transfers", get_post(show, back))
-        .route("/transfers/all", get(all))
-        .route("/transfers/new", post(open))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/transfers", CLERKS, get_post(show, back))
+        .route("/transfers/all", CLERKS, get(all))
+        .route("/transfers/new", CLERKS, post(open))
 }
 
 /// The maximum number of unfinished registers displayed. The rest appear in the full list.
@@ -93,7 +78,6 @@ pub async fn render(signed: &SignedIn, outcome: &ScanOutcome) -> PageResult<Mark
 }
 
 async fn render_at(signed: &SignedIn, outcome: &ScanOutcome, token: &str) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, &signed.office()?.code);
     let request = unfinished(office);
     let (titles, names, listed) =
@@ -165,7 +149,7 @@ fn waiting(
     };
     html! {
         table {
-            thead { tr { th { (l.t("Ведомство", "Authority")) } th { (l.t("Дел", "Cases")) } th { span.unseen { (l.t("Действия", "Actions")) } } } }
+            (columns(l, &[Column::Text("Ведомство", "Authority"), Column::Text("Дел", "Cases"), Column::Actions]))
             tbody { @for (authority, (all, incomplete)) in by_authority {
                 tr data-authority=(authority) {
                     th scope="row" { (titles.authority(authority)) }
@@ -195,10 +179,10 @@ fn registers(
     }
     Ok(html! {
         table {
-            thead { tr {
-                th { (l.t("Реестр", "Register")) } th { (l.t("Куда", "To")) } th { (l.t("Состояние", "State")) }
-                th.number { (l.t("Дел", "Cases")) } th.number { (l.t("В ведомстве или в пути", "Still out")) }
-            } }
+            (columns(l, &[
+                Column::Text("Реестр", "Register"), Column::Text("Куда", "To"), Column::Text("Состояние", "State"),
+                Column::Number("Дел", "Cases"), Column::Number("В ведомстве или в пути", "Still out"),
+            ]))
             tbody { @for one in transfers {
                 tr {
                     th scope="row" { a href=(format!("/transfers/{}", one.transfer_id)) { (title(l, one)) } }
@@ -219,7 +203,6 @@ struct PageQuery {
 }
 
 async fn all(signed: SignedIn, Query(query): Query<PageQuery>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let office = signed.office()?.code.clone();
     let request = v1::ListTransfersRequest { office, page_token: query.page, ..Default::default() };
@@ -246,7 +229,6 @@ struct OpenForm {
 }
 
 async fn open(signed: SignedIn, Form(new): Form<OpenForm>) -> PageResult<Redirect> {
-    signed.require_role(CASE_ROLES)?;
     let request = v1::OpenTransferRequest {
         meta: forms::meta(&new.request, 0),
         office: signed.office()?.code.clone(),

@@ -6,41 +6,27 @@ use super::{
     return_form, scanner_field, state_label, title,
 };
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, post},
+    prelude::*,
     screens::{
-        cases::{CASE_ROLES, catalogue::Titles, offset},
+        cases::{catalogue::Titles, offset},
         files::{self, UploadForm},
         names::{Names, named},
         region::{office_names, works_in},
-        url_with,
     },
-    server::App,
-    ui::{
-        Language, labels, page,
-        parts::{Field, action_form, empty_message, field, request},
-        time,
-    },
-    visit::SignedIn,
 };
-use axum::{Form, Router, extract::Path, response::Redirect};
-use maud::{Markup, html};
-use okno_client::v1::{self, TransferLineState, TransferPurpose, TransferState};
-use serde::Deserialize;
-use std::sync::Arc;
+use okno_client::v1::{TransferLineState, TransferPurpose, TransferState};
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/transfers/{id}", get(show))
-        .route("/transfers/{id}/add", post(add))
-        .route("/transfers/{id}/add-all", post(add_all))
-        .route("/transfers/{id}/remove", post(remove))
-        .route("/transfers/{id}/print", post(print))
-        .route("/transfers/{id}/hand-over", post(hand_over))
-        .route("/transfers/{id}/back", post(back))
-        .route("/transfers/{id}/cancel", post(cancel))
-        .route("/files/transfers/{id}", files::upload_route(attach))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/transfers/{id}", CLERKS, get(show))
+        .route("/transfers/{id}/add", CLERKS, post(add))
+        .route("/transfers/{id}/add-all", CLERKS, post(add_all))
+        .route("/transfers/{id}/remove", CLERKS, post(remove))
+        .route("/transfers/{id}/print", CLERKS, post(print))
+        .route("/transfers/{id}/hand-over", CLERKS, post(hand_over))
+        .route("/transfers/{id}/back", CLERKS, post(back))
+        .route("/transfers/{id}/cancel", CLERKS, post(cancel))
+        .route("/files/transfers/{id}", CLERKS, files::upload_route(attach))
 }
 
 /// The maximum number of candidate cases listed below an open register, equal to a register's capacity.
@@ -68,7 +54,6 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
 }
 
 pub async fn render(signed: &SignedIn, id: &str, outcome: &ScanOutcome) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let fetch = signed.call(v1::GetTransferRequest { transfer_id: id.to_owned(), read: None });
     let (titles, answer) = tokio::try_join!(Titles::load(signed), fetch)?;
@@ -167,7 +152,7 @@ fn lines(signed: &SignedIn, transfer: &v1::Transfer, titles: &Titles, here: &str
                                         (TransferLineState::Out, _) if case.state() != v1::CaseState::AtAuthority => small { (labels::case(l, case.state())) },
                                         (TransferLineState::Out, Some(due)) => {
                                             small { (l.t("до ", "until ")) (time::day(&due.date)) }
-                                            @if due.date < today { " " span.tag.late { (l.t("просрочено", "overdue")) } }
+                                            @if due.date < today { " " (Tag::Late.of(l.t("просрочено", "overdue"))) }
                                         }
                                         _ => small { (time::moment(line.since.as_ref(), offset)) },
                                     }
@@ -194,7 +179,7 @@ fn offers(l: Language, id: &str, offered: &[v1::ReadyCase], titles: &Titles, her
                 }))
             }
             table {
-                thead { tr { th { (l.t("Дело", "Case")) } th { (l.t("Заявитель и услуга", "Applicant and service")) } th { span.unseen { (l.t("Действия", "Actions")) } } } }
+                (columns(l, &[Column::Text("Дело", "Case"), Column::Text("Заявитель и услуга", "Applicant and service"), Column::Actions]))
                 tbody { @for one in offered {
                     @let case = one.case.clone().unwrap_or_default();
                     tr data-case=(case.number) {
@@ -285,7 +270,6 @@ async fn add_case(signed: &SignedIn, id: &str, fields: &Fields, n: u32, case: &s
 }
 
 async fn add(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let done = add_case(&signed, &id, &fields, 0, &fields.case).await;
     // The list's buttons send a case id, which is meaningless in a message.
     let typed = if uuid::Uuid::try_parse(&fields.case).is_ok() {
@@ -297,7 +281,6 @@ async fn add(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields
 }
 
 async fn add_all(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let (mut added, mut refused) = (0, None);
     for (n, case) in (1..).zip(fields.cases.split_whitespace().take(OFFERED_MAX)) {

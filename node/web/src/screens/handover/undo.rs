@@ -2,23 +2,12 @@
 //! that revokes the steps which the scan took.
 
 use super::{ScanOutcome, overview, register};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::post,
-    screens::cases::{self, CASE_ROLES},
-    server::App,
-    ui::{Language, labels, parts::action_form},
-    visit::SignedIn,
-};
-use axum::{Form, Router};
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState, TransferLineState};
-use serde::Deserialize;
-use std::{sync::Arc, time::Duration};
+use crate::{prelude::*, screens::cases};
+use okno_client::v1::{CaseState, TransferLineState};
+use std::time::Duration;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/transfers/undo", post(undo))
+pub fn routes() -> Pages {
+    Pages::new().route("/transfers/undo", CLERKS, post(undo))
 }
 
 /// The reason that the case's history gives for the revocation.
@@ -158,7 +147,6 @@ async fn revoke(signed: &SignedIn, scan: &Scan, case: &v1::Case) -> PageResult<S
 }
 
 async fn undo(signed: SignedIn, Form(scan): Form<Scan>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let case = cases::case(&signed, &scan.case_id).await?;
     let done = revoke(&signed, &scan, &case).await;
     let outcome = ScanOutcome { ready: scan.ready, ..ScanOutcome::of(signed.l, &case.number, done)? };

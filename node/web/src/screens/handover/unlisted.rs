@@ -3,13 +3,10 @@
 
 use super::{ReturnForm, ScanOutcome, undo::Scan};
 use crate::{
-    error::{PageError, PageResult},
-    forms,
+    prelude::*,
     screens::{cases, region},
-    ui::labels,
-    visit::SignedIn,
 };
-use okno_client::v1::{self, CaseState, advance_case_request::Step};
+use okno_client::v1::{CaseState, advance_case_request::Step};
 
 /// The numbers from which [`forms::meta`] derives the request ids of the two steps.
 const DECISION_CALL: u32 = 1;

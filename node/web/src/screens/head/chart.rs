@@ -1,6 +1,6 @@
 //! Bar charts rendered on the server as SVG. Screen readers get the same values as text.
 
-use maud::{Markup, html};
+use crate::prelude::*;
 
 pub struct Bar {
     /// The label below the bar.

@@ -2,21 +2,10 @@
 
 use super::{StatsQuery, frame, office};
 use crate::{
-    error::PageResult,
-    screens::{
-        lists::every,
-        names::{named, people, service_titles},
-    },
-    ui::{
-        parts::{Field, empty_message, field, note},
-        time,
-    },
-    visit::SignedIn,
+    prelude::*,
+    screens::names::{named, people, service_titles},
 };
-use axum::extract::Query;
 use http::StatusCode;
-use maud::{Markup, html};
-use okno_client::v1;
 
 async fn read(signed: &SignedIn, office: &str, day: &str) -> PageResult<Vec<v1::Consultation>> {
     Ok(every!(
@@ -64,7 +53,11 @@ async fn table(signed: &SignedIn, office: &v1::Office, found: &[v1::Consultation
     let (people, services) = tokio::try_join!(people(visit, &office.code), service_titles(visit))?;
     Ok(html! {
         table {
-            thead { tr { th { "№" } th { (l.t("Время", "Time")) } th { (l.t("Услуга", "Service")) } th { (l.t("О чём", "About")) } th { (l.t("Специалист", "Officer")) } th { (l.t("Окно", "Window")) } th { (l.t("Талон", "Ticket")) } } }
+            (columns(l, &[
+                Column::Text("№", "№"), Column::Text("Время", "Time"), Column::Text("Услуга", "Service"),
+                Column::Text("О чём", "About"), Column::Text("Специалист", "Officer"), Column::Text("Окно", "Window"),
+                Column::Text("Талон", "Ticket"),
+            ]))
             tbody { @for one in found {
                 tr {
                     td { (one.number) } td { (time::clock(one.at.as_ref(), office.utc_offset_minutes)) }

@@ -2,18 +2,12 @@
 
 use super::{StatsQuery, frame, office};
 use crate::{
-    error::PageResult,
-    screens::{
-        names::{named, service_titles},
-        url_with,
-    },
-    ui::{Language, counted, labels, parts::empty_message, time},
-    visit::SignedIn,
+    prelude::*,
+    screens::names::{named, service_titles},
+    ui::counted,
 };
-use axum::extract::Query;
 use jiff::{ToSpan, civil::Date};
-use maud::{Markup, html};
-use okno_client::v1::{self, case_filter};
+use okno_client::v1::case_filter;
 
 /// The choices for how many days ahead to list.
 const DAYS_AHEAD: [i64; 4] = [0, 3, 7, 14];
@@ -42,7 +36,10 @@ pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResu
         @if found.cases.is_empty() { (empty_message(l.t("Таких дел нет", "There are no such cases"))) }
         @else {
             table {
-                thead { tr { th { (l.t("Срок", "Due")) } th { (l.t("Дело", "Case")) } th { (l.t("Услуга", "Service")) } th { (l.t("Заявитель", "Applicant")) } th { (l.t("Состояние", "State")) } } }
+                (columns(l, &[
+                    Column::Text("Срок", "Due"), Column::Text("Дело", "Case"), Column::Text("Услуга", "Service"),
+                    Column::Text("Заявитель", "Applicant"), Column::Text("Состояние", "State"),
+                ]))
                 tbody { @for case in &found.cases {
                     @let due = case.deadline.clone().unwrap_or_default();
                     @let number = if case.number.is_empty() { l.t("Открыть", "Open").to_owned() } else { labels::number(&case.number) };

@@ -1,16 +1,9 @@
 //! Early warnings (R-P4), such as a growing queue or missed deadlines. The most urgent appear at the top of a
 //! head's pages, and a separate page lists all of them with their cases.
 
-use super::{StatsQuery, layout, reports};
-use crate::{
-    error::PageResult,
-    screens::url_with,
-    ui::{Language, labels, parts::empty_message, time},
-    visit::{SignedIn, Visit},
-};
-use axum::extract::Query;
-use maud::{Markup, html};
-use okno_client::v1::{self, TroubleKind};
+use super::{StatsQuery, layout};
+use crate::prelude::*;
+use okno_client::v1::TroubleKind;
 use std::time::Duration;
 
 /// The maximum number of warnings above a page, so that the page itself stays visible.
@@ -70,7 +63,6 @@ fn place(warning: &v1::TroubleSign) -> Markup {
 }
 
 pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
-    signed.require_role(reports::READERS)?;
     let l = signed.l;
     let found = signed.call(request(&query.office)).await?;
     let title = l.t("Признаки проблем", "Signs of trouble");
@@ -107,7 +99,7 @@ fn cases(signed: &SignedIn, warning: &v1::TroubleSign) -> Markup {
             tbody { @for case in &warning.cases {
                 @let number = if case.case_number.is_empty() { l.t("Черновик", "Draft").to_owned() } else { labels::number(&case.case_number) };
                 tr {
-                    th scope="row" { @if signed.is("head") || signed.is("director") { a href=(format!("/cases/{}", case.case_id)) { (number) } } @else { (number) } }
+                    th scope="row" { @if signed.is(Role::Head) || signed.is(Role::Director) { a href=(format!("/cases/{}", case.case_id)) { (number) } } @else { (number) } }
                     td { (case.service) } td { (time::day(&case.day)) }
                 }
             } }
@@ -130,7 +122,7 @@ fn statistics_link(
         url_with(&format!("/head/reports/{report}"), &params)
     };
     Some(match warning.kind() {
-        TroubleKind::Queue if signed.is("head") => (
+        TroubleKind::Queue if signed.is(Role::Head) => (
             url_with("/head", &[office]),
             l.t("Кто ждёт и какие окна работают", "Who waits, and which windows work"),
         ),
@@ -138,7 +130,7 @@ fn statistics_link(
             url_with("/head/reports/waits", &[office, ("period", "today"), ("by", "hour")]),
             l.t("Ожидание сегодня по часам", "Today's waits by hour"),
         ),
-        TroubleKind::Deadlines if signed.is("head") => (
+        TroubleKind::Deadlines if signed.is(Role::Head) => (
             url_with("/head/deadlines", &[office, ("days", "14")]),
             l.t("Все ближайшие сроки", "All deadlines ahead"),
         ),

@@ -13,33 +13,21 @@ mod ratings;
 mod reports;
 mod statistics;
 
-use crate::{
-    error::PageResult,
-    routing::get,
-    screens::url_with,
-    server::App,
-    ui::{page, parts::choice},
-    visit::SignedIn,
-};
-use axum::Router;
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
-use std::sync::Arc;
+use crate::prelude::*;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/director", get(network::show))
-        .route("/head", get(now::show))
-        .route("/head/now", get(now::fragment))
-        .route("/head/period", get(statistics::show))
-        .route("/head/period.csv", get(statistics::download))
-        .route(ratings::PATH, get(ratings::show))
-        .route(office_server::PATH, get(office_server::show))
-        .route("/head/deadlines", get(deadlines::show))
-        .route("/head/consultations", get(consultations::show))
-        .route("/head/signs", get(early_warnings::show))
-        .route("/head/signs/top", get(early_warnings::fragment))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/director", &[Role::Director], get(network::show))
+        .route("/head", HEADS, get(now::show))
+        .route("/head/now", HEADS, get(now::fragment))
+        .route("/head/period", HEADS, get(statistics::show))
+        .route("/head/period.csv", HEADS, get(statistics::download))
+        .route(ratings::PATH, HEADS, get(ratings::show))
+        .route(office_server::PATH, HEADS, get(office_server::show))
+        .route("/head/deadlines", HEADS, get(deadlines::show))
+        .route("/head/consultations", HEADS, get(consultations::show))
+        .route("/head/signs", REPORT_READERS, get(early_warnings::show))
+        .route("/head/signs/top", REPORT_READERS, get(early_warnings::fragment))
         .merge(reports::routes())
 }
 
@@ -61,7 +49,6 @@ struct StatsQuery {
 /// Returns the selected office, or the current one if the user does not work in the selected one. Fails
 /// unless the user is a head.
 fn office<'a>(signed: &'a SignedIn, query: &StatsQuery) -> PageResult<&'a v1::Office> {
-    signed.require_role(&["head"])?;
     match signed.me.works_in.iter().find(|office| office.code == query.office) {
         Some(office) => Ok(office),
         None => signed.office(),
@@ -109,7 +96,7 @@ fn layout(
         ("/head/reports", l.t("Отчёты", "Reports")),
         ("/head/signs", l.t("Признаки проблем", "Signs of trouble")),
     ];
-    let pages = own.into_iter().filter(|_| signed.is("head")).chain(common);
+    let pages = own.into_iter().filter(|_| signed.is(Role::Head)).chain(common);
     let path = signed.visit.path.split('?').next().unwrap_or_default();
     let here = |page: &str| page == path || (page == "/head/reports" && path.starts_with(page));
     let content = html! {

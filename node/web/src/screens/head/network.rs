@@ -1,18 +1,8 @@
 //! The director's first page: complaints that wait, early warnings, and the late cases of each office.
 
 use super::early_warnings;
-use crate::screens::directory;
-use crate::{
-    error::PageResult,
-    screens::{lists::every, url_with},
-    ui::page,
-    visit::SignedIn,
-};
-use axum::extract::Query;
+use crate::{prelude::*, screens::directory};
 use futures::future::try_join_all;
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
 
 /// The number of offices on a page. Each takes one call.
 const OFFICES_PER_PAGE: usize = 25;
@@ -45,7 +35,6 @@ async fn row(signed: &SignedIn, office: &str, name: &str, phone: &str) -> PageRe
 
 /// `GET /director`.
 pub async fn show(signed: SignedIn, Query(query): Query<PageQuery>) -> PageResult<Markup> {
-    signed.require_role(&["director"])?;
     let l = signed.l;
     let mut offices = directory::all_offices(&signed).await?.to_vec();
     offices.sort_by(|one, other| one.name.cmp(&other.name));
@@ -67,10 +56,10 @@ pub async fn show(signed: SignedIn, Query(query): Query<PageQuery>) -> PageResul
         (warnings)
         p #complaints { a href="/complaints" { (l.t("Жалобы, которые ждут ответа: ", "Complaints that await an answer: ")) (complaints.len()) } }
         table #network {
-            thead { tr {
-                th { (l.t("Офис", "Office")) } th { (l.t("Дел в работе", "Cases in progress")) } th { (l.t("Просрочено", "Overdue")) }
-                th { (l.t("Пора передать в ведомство", "Due to be passed on")) } th { (l.t("Телефон", "Telephone")) }
-            } }
+            (columns(l, &[
+                Column::Text("Офис", "Office"), Column::Text("Дел в работе", "Cases in progress"), Column::Text("Просрочено", "Overdue"),
+                Column::Text("Пора передать в ведомство", "Due to be passed on"), Column::Text("Телефон", "Telephone"),
+            ]))
             tbody { @for row in rows { (row) } }
         }
         @if pages > 1 {

@@ -2,18 +2,10 @@
 
 use super::{StatsQuery, frame, office};
 use crate::{
-    error::PageResult,
-    screens::{
-        lists::every,
-        names::{Names, named, people},
-        url_with,
-    },
-    ui::{Language, labels, parts::empty_message, time},
-    visit::{SignedIn, Visit},
+    prelude::*,
+    screens::names::{Names, named, people},
 };
-use axum::extract::Query;
-use maud::{Markup, html};
-use okno_client::v1::{self, DeskState, TicketState};
+use okno_client::v1::{DeskState, TicketState};
 
 pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
     let office = office(&signed, &query)?;
@@ -131,7 +123,10 @@ impl Now<'_> {
         let l = self.l;
         html! {
             table {
-                thead { tr { th { (l.t("Талон", "Ticket")) } th { (l.t("Цель визита", "Purpose")) } th { (l.t("Взят в", "Taken at")) } th { (l.t("Ждёт, мин:с", "Waits, min:s")) } } }
+                (columns(l, &[
+                    Column::Text("Талон", "Ticket"), Column::Text("Цель визита", "Purpose"), Column::Text("Взят в", "Taken at"),
+                    Column::Text("Ждёт, мин:с", "Waits, min:s"),
+                ]))
                 tbody { @for ticket in late {
                     tr { th scope="row" { (okno_client::tickets::printed(ticket)) } td { (labels::purpose(l, ticket.purpose())) }
                         td { (self.clock(ticket.taken_at.as_ref())) } td { (time::running(ticket.waits_from.as_ref())) } }
@@ -147,7 +142,10 @@ impl Now<'_> {
         }
         html! {
             table {
-                thead { tr { th { (l.t("Окно", "Window")) } th { (l.t("Состояние", "State")) } th { (l.t("Специалист", "Officer")) } th { (l.t("Посетитель", "Visitor")) } } }
+                (columns(l, &[
+                    Column::Text("Окно", "Window"), Column::Text("Состояние", "State"), Column::Text("Специалист", "Officer"),
+                    Column::Text("Посетитель", "Visitor"),
+                ]))
                 tbody { @for desk in &self.desks {
                     tr {
                         th scope="row" { (desk.window) }
@@ -190,8 +188,10 @@ impl Now<'_> {
         }
         html! {
             table {
-                thead { tr { th { (l.t("Специалист", "Officer")) } th { (l.t("Сейчас у окна", "Now at window")) }
-                    th.number { (l.t("Обслужено сегодня, человек", "Served today, people")) } th.number { (l.t("Приём в среднем, мин", "Average service, min")) } } }
+                (columns(l, &[
+                    Column::Text("Специалист", "Officer"), Column::Text("Сейчас у окна", "Now at window"), Column::Number("Обслужено сегодня, человек", "Served today, people"),
+                    Column::Number("Приём в среднем, мин", "Average service, min"),
+                ]))
                 tbody { @for id in officers {
                     @let tally = self.today.officers.get(id).copied().unwrap_or_default();
                     @let windows: Vec<&str> = at_work.clone().filter(|desk| desk.officer == id).map(|desk| desk.window.as_str()).collect();

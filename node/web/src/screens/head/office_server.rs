@@ -2,13 +2,7 @@
 //! available.
 
 use super::{StatsQuery, frame, office};
-use crate::{
-    error::PageResult,
-    screens::{office::office_server, url_with},
-    visit::SignedIn,
-};
-use axum::extract::Query;
-use maud::{Markup, html};
+use crate::{prelude::*, screens::office::office_server};
 
 pub(super) const PATH: &str = "/head/machine";
 

@@ -1,7 +1,7 @@
 //! The range of days that statistics cover.
 
 use super::StatsQuery;
-use crate::ui::{Language, time};
+use crate::prelude::*;
 use jiff::{ToSpan, civil::Date};
 
 /// A range of days, inclusive at both ends.

@@ -5,19 +5,7 @@ use super::{
     StatsQuery, frame, office,
     period::{self, CHOICES, Period},
 };
-use crate::{
-    error::{PageError, PageResult},
-    screens::{ratings::CRITERIA, url_with},
-    ui::{
-        Language,
-        parts::{Field, empty_message, field, note},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::extract::Query;
-use maud::{Markup, html};
-use okno_client::v1;
+use crate::{prelude::*, screens::ratings::CRITERIA};
 
 pub const PATH: &str = "/head/marks";
 

@@ -7,26 +7,12 @@ use super::{
     period::{self, Period},
 };
 use crate::{
-    error::{PageError, PageResult},
-    screens::{
-        names::{Names, named, people, service_titles},
-        url_with,
-    },
-    ui::{
-        Language,
-        parts::{Field, empty_message, field, note},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{
-    extract::Query,
-    response::{IntoResponse, Response},
+    prelude::*,
+    screens::names::{Names, named, people, service_titles},
 };
 use http::{StatusCode, header};
 use jiff::civil::Date;
-use maud::{Markup, html};
-use okno_client::v1::{self, QueueTally};
+use okno_client::v1::QueueTally;
 use okno_tables::write::Csv;
 use std::collections::BTreeMap;
 

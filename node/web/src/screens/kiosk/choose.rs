@@ -3,26 +3,13 @@
 
 use super::{KioskOffice, keys, screen, tile};
 use crate::{
-    error::PageResult,
-    routing::get,
-    screens::{
-        names::{self, ServiceList},
-        url_with,
-    },
-    server::App,
+    prelude::*,
+    screens::names::{self, ServiceList},
     service_search::{Counts, SITUATIONS, Situation, icon, inexact, situation_name, too_long},
-    ui::{Language, parts::request},
     visit::Device,
 };
-use axum::{
-    Router,
-    extract::Query,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, VisitPurpose};
-use serde::Deserialize;
-use std::{borrow::Cow, cmp::Reverse, collections::BTreeSet, sync::Arc};
+use okno_client::v1::VisitPurpose;
+use std::{borrow::Cow, cmp::Reverse, collections::BTreeSet};
 
 /// The maximum number of services on a screen. Visitors do not read more.
 const CHOICES_MAX: usize = 8;
@@ -35,12 +22,12 @@ const FOUND_MAX: usize = 4;
 /// The number of characters beyond which a name is set in smaller type.
 const LARGE_NAME_MAX: usize = 90;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/kiosk/services", get(services))
-        .route("/kiosk/search", get(search))
-        .route("/kiosk/found", get(found))
-        .route("/kiosk/category", get(category))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/kiosk/services", ANYONE, get(services))
+        .route("/kiosk/search", ANYONE, get(search))
+        .route("/kiosk/found", ANYONE, get(found))
+        .route("/kiosk/category", ANYONE, get(category))
 }
 
 #[derive(Deserialize, Default)]

@@ -1,8 +1,7 @@
 //! On-screen keyboards, since a kiosk has no physical one. The script types each key's character into the
 //! form's field.
 
-use crate::ui::Language;
-use maud::{Markup, html};
+use crate::prelude::*;
 
 pub fn letters(l: Language) -> Markup {
     let rows = match l {

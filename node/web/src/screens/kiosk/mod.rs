@@ -12,29 +12,15 @@ mod refusal;
 mod status;
 mod ticket;
 
-use crate::{
-    error::{PageError, PageResult},
-    routing::{get, get_post},
-    server::App,
-    service_search::icon,
-    ui::{Language, labels, page, parts::request, site, time},
-    visit::Device,
-};
-use axum::{
-    Form, Router,
-    response::{IntoResponse, Redirect, Response},
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, VisitPurpose};
-use serde::Deserialize;
-use std::sync::Arc;
+use crate::{prelude::*, service_search::icon, ui::site, visit::Device};
+use okno_client::v1::VisitPurpose;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/kiosk", get(begin))
-        .route("/kiosk/over", get(reset))
-        .route("/kiosk/setup", get_post(setup, set_up))
-        .route("/kiosk/questions", get(questions))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/kiosk", ANYONE, get(begin))
+        .route("/kiosk/over", ANYONE, get(reset))
+        .route("/kiosk/setup", ANYONE, get_post(setup, set_up))
+        .route("/kiosk/questions", ANYONE, get(questions))
         .merge(choose::routes())
         .merge(rating::routes())
         .merge(status::routes())

@@ -3,27 +3,21 @@
 
 use super::{frame, keys, screen};
 use crate::{
-    error::PageResult,
-    routing::{get_post, post},
+    prelude::*,
     screens::{
         applicant::CODE_DIGITS,
         ratings::{RatingForm, consent, questions, thanks},
     },
-    server::App,
-    ui::{Language, parts::request},
     visit::Device,
 };
-use axum::{Form, Router};
-use maud::{Markup, html};
-use std::sync::Arc;
 
 pub const PATH: &str = "/kiosk/mark";
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route(PATH, get_post(begin, show_questions))
-        .route("/kiosk/mark/phone", post(phone))
-        .route("/kiosk/mark/give", post(give))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route(PATH, ANYONE, get_post(begin, show_questions))
+        .route("/kiosk/mark/phone", ANYONE, post(phone))
+        .route("/kiosk/mark/give", ANYONE, post(give))
 }
 
 async fn begin(device: Device) -> Markup {
@@ -73,15 +67,15 @@ async fn show_questions(device: Device, Form(sent): Form<RatingForm>) -> PageRes
         return Ok(code(l, &sent.number, l.t("В коде 6 цифр", "The code has 6 digits")));
     }
     let checked = match device.call(sent.check()).await {
-        Err(error) if error.is("MARK_CODE_NEEDED") => return Ok(code(l, &sent.number, "")),
-        Err(error) if error.is("RECEIPT_UNKNOWN") => {
+        Err(error) if error.is(reason::MARK_CODE_NEEDED) => return Ok(code(l, &sent.number, "")),
+        Err(error) if error.is(reason::RECEIPT_UNKNOWN) => {
             let wrong = l.t(
                 "Код не подходит: проверьте его по расписке",
                 "The code is wrong: compare it with the receipt",
             );
             return Ok(code(l, &sent.number, wrong));
         }
-        Err(error) if error.is("TRIES_EXHAUSTED") => return Ok(number(l, &error.text)),
+        Err(error) if error.is(reason::TRIES_EXHAUSTED) => return Ok(number(l, &error.text)),
         Err(error) if error.reason.starts_with("MARK_") => return Ok(number(l, &error.text)),
         Err(error) if error.needs_link() => return Ok(number(l, offline_message(l))),
         checked => checked?,

@@ -1,14 +1,8 @@
 //! The kiosk screens that explain in plain language why no ticket can be issued, and what the visitor can do.
 
 use super::{KioskOffice, frame, hours, office};
-use crate::{
-    error::{PageError, PageResult},
-    ui::{Language, time},
-    visit::Device,
-};
-use axum::extract::Query;
-use maud::{Markup, html};
-use serde::{Deserialize, Serialize};
+use crate::{prelude::*, visit::Device};
+use serde::Serialize;
 
 /// The query parameters that identify a refusal with a screen of its own.
 #[derive(Debug, Serialize, Deserialize)]
@@ -23,10 +17,14 @@ pub struct RefusalQuery {
 /// current page.
 pub fn address(error: &PageError) -> Option<String> {
     let detail = match error.reason.as_str() {
-        "OFFICE_CLOSED" | "TICKETS_EXHAUSTED" | "SERVICE_INACTIVE" | "SERVICE_UNKNOWN" | "BOOKING_LATE" => "",
-        "OFFICE_ALONE" | "LINE_NEEDED" => "",
-        "BOOKING_EARLY" => "from_ms",
-        "BOOKING_STATE" => "state",
+        reason::OFFICE_CLOSED
+        | reason::TICKETS_EXHAUSTED
+        | reason::SERVICE_INACTIVE
+        | reason::SERVICE_UNKNOWN
+        | reason::BOOKING_LATE => "",
+        reason::OFFICE_ALONE | reason::LINE_NEEDED => "",
+        reason::BOOKING_EARLY => "from_ms",
+        reason::BOOKING_STATE => "state",
         _ => return None,
     };
     let detail = error.details.get(detail).cloned().unwrap_or_default();
@@ -37,22 +35,22 @@ pub fn address(error: &PageError) -> Option<String> {
 pub async fn show(device: Device, Query(query): Query<RefusalQuery>) -> PageResult<Markup> {
     let l = device.l;
     let (title, advice) = match (query.reason.as_str(), query.detail.as_str()) {
-        ("OFFICE_CLOSED", _) => return Ok(closed(l, &KioskOffice::of(&device).await?)),
-        ("TICKETS_EXHAUSTED", _) => (
+        (reason::OFFICE_CLOSED, _) => return Ok(closed(l, &KioskOffice::of(&device).await?)),
+        (reason::TICKETS_EXHAUSTED, _) => (
             l.t("Талоны на сегодня закончились", "There are no tickets left for today"),
             l.t("Подойдите к сотруднику или приходите завтра.", "Ask the staff, or come tomorrow.")
                 .to_owned(),
         ),
-        ("OFFICE_ALONE", _) => (
+        (reason::OFFICE_ALONE, _) => (
             l.t("Этот терминал сейчас не выдаёт талоны", "This kiosk gives no tickets now"),
             l.t("Пожалуйста, подойдите к сотруднику.", "Please ask the staff.").to_owned(),
         ),
-        ("LINE_NEEDED", _) => (
+        (reason::LINE_NEEDED, _) => (
             l.t("Сейчас это недоступно", "This is not available now"),
             l.t("Попробуйте позже. Талоны выдаются как обычно.", "Try later. Tickets are given as usual.")
                 .to_owned(),
         ),
-        ("BOOKING_EARLY", from) => {
+        (reason::BOOKING_EARLY, from) => {
             let moment = from.parse().ok().and_then(|ms: i64| jiff::Timestamp::from_millisecond(ms).ok());
             let moment = moment.map(|at| prost_types::Timestamp { seconds: at.as_second(), nanos: 0 });
             let clock = time::clock(moment.as_ref(), office(&device)?.utc_offset_minutes);
@@ -62,7 +60,7 @@ pub async fn show(device: Device, Query(query): Query<RefusalQuery>) -> PageResu
             };
             (l.t("Вы пришли раньше", "You are early"), advice)
         }
-        ("BOOKING_LATE", _) => (
+        (reason::BOOKING_LATE, _) => (
             l.t("Время записи прошло", "The time of your appointment has passed"),
             l.t(
                 "Возьмите обычный талон: вас примут в общей очереди.",
@@ -70,12 +68,12 @@ pub async fn show(device: Device, Query(query): Query<RefusalQuery>) -> PageResu
             )
             .to_owned(),
         ),
-        ("BOOKING_STATE", "came") => (
+        (reason::BOOKING_STATE, "came") => (
             l.t("Талон по этой записи уже выдан", "The ticket for this appointment was given out already"),
             l.t("Если его у вас нет, подойдите к сотруднику.", "If you do not have it, ask the staff.")
                 .to_owned(),
         ),
-        ("BOOKING_STATE", _) => (
+        (reason::BOOKING_STATE, _) => (
             l.t("Эта запись отменена", "This appointment was cancelled"),
             l.t("Возьмите обычный талон.", "Take an ordinary ticket.").to_owned(),
         ),

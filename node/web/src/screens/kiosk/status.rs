@@ -2,26 +2,19 @@
 
 use super::{KioskOffice, frame, keys, screen};
 use crate::{
-    error::PageResult,
-    routing::get_post,
+    prelude::*,
     screens::{
         applicant::{check_digits, progress::case_state},
         names,
     },
-    server::App,
-    ui::{Language, labels},
     visit::Device,
 };
-use axum::{Form, Router};
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState, VisitPurpose};
-use serde::Deserialize;
-use std::sync::Arc;
+use okno_client::v1::{CaseState, VisitPurpose};
 
 pub const PATH: &str = "/kiosk/status";
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route(PATH, get_post(begin, show))
+pub fn routes() -> Pages {
+    Pages::new().route(PATH, ANYONE, get_post(begin, show))
 }
 
 #[derive(Default, Deserialize)]
@@ -101,7 +94,7 @@ async fn show(device: Device, Form(Receipt { number, code }): Form<Receipt>) -> 
             );
             return ask(&device, None, later).await;
         }
-        Err(error) if error.is("RECEIPT_UNKNOWN") || error.is("TRIES_EXHAUSTED") => {
+        Err(error) if error.is(reason::RECEIPT_UNKNOWN) || error.is(reason::TRIES_EXHAUSTED) => {
             return ask(&device, None, &error.text).await;
         }
         progress => progress?,

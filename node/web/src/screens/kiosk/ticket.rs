@@ -6,33 +6,25 @@ use super::{
     frame, keys, office, prints, refusal, screen,
 };
 use crate::{
-    error::PageResult,
-    forms,
-    routing::{get, get_post},
-    screens::booking::place::{Early, ahead_text, wait_text},
-    screens::names,
-    screens::prints::sheet,
-    server::App,
-    ui::{labels, parts::request, time},
+    prelude::*,
+    screens::{
+        booking::place::{Early, ahead_text, wait_text},
+        names,
+        prints::sheet,
+    },
     visit::Device,
 };
-use axum::{
-    Form, Router,
-    extract::Query,
-    response::{IntoResponse, Redirect, Response},
-};
-use maud::{Markup, PreEscaped, html};
-use okno_client::v1::{self, TicketState};
+use maud::PreEscaped;
+use okno_client::v1::TicketState;
 use qrcode::{QrCode, render::svg};
-use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use serde::Serialize;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/kiosk/ticket", get_post(show, take))
-        .route("/kiosk/given", get(given))
-        .route("/kiosk/booking", get_post(booking, check_in))
-        .route("/kiosk/sorry", get(refusal::show))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/kiosk/ticket", ANYONE, get_post(show, take))
+        .route("/kiosk/given", ANYONE, get(given))
+        .route("/kiosk/booking", ANYONE, get_post(booking, check_in))
+        .route("/kiosk/sorry", ANYONE, get(refusal::show))
 }
 
 #[derive(Deserialize)]
@@ -91,11 +83,11 @@ async fn check_in(device: Device, Form(check): Form<CheckIn>) -> PageResult {
         booking: Some(v1::BookingRef { day, code }),
     };
     let answer = device.call(request).await.map_err(|mut error| {
-        if error.is("BOOKING_UNKNOWN") && device.visit.is_offline() {
+        if error.is(reason::BOOKING_UNKNOWN) && device.visit.is_offline() {
             // The booking may have been made after the link went down.
             let message = "Запись не найдена. Проверьте цифры. Если они верны, подойдите к сотруднику: вас примут.";
             error.text = l.t(message, "The appointment was not found. Check the digits. If they are right, ask the staff: you will be served.").to_owned();
-        } else if error.is("BOOKING_UNKNOWN") || error.is("FIELD_INVALID") {
+        } else if error.is(reason::BOOKING_UNKNOWN) || error.is(reason::FIELD_INVALID) {
             error.text = l
                 .t(
                     "На сегодня такой записи нет. Проверьте цифры. Если вы переносили запись, нужен её новый код.",
@@ -124,7 +116,7 @@ fn redirect_to_outcome(answer: PageResult<(Option<v1::Ticket>, u32)>) -> PageRes
             let given = TicketQuery { number: ticket.unwrap_or_default().number, ahead: Some(ahead) };
             format!("/kiosk/ticket?{}", serde_urlencoded::to_string(given).unwrap_or_default())
         }
-        Err(error) if error.is("KIOSK_REPEATS") => {
+        Err(error) if error.is(reason::KIOSK_REPEATS) => {
             let number = error.details.get("ticket").cloned().unwrap_or_default();
             let given = TicketQuery { number, ahead: None };
             format!("/kiosk/given?{}", serde_urlencoded::to_string(given).unwrap_or_default())

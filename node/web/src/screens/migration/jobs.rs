@@ -2,11 +2,7 @@
 //!
 //! A node keeps its jobs in memory. If it stops, the file is uploaded again, and the import continues.
 
-use crate::{
-    error::{PageError, PageResult},
-    ui::Language,
-    visit::SignedIn,
-};
+use crate::prelude::*;
 use axum::body::Bytes;
 use okno_import::{
     Halt, Mapping, Message, Mode, Reading, Remote,
@@ -83,7 +79,6 @@ impl Jobs {
     }
 
     pub fn find(&self, signed: &SignedIn, id: &str) -> PageResult<Job> {
-        signed.require_role(super::ROLES)?;
         let found = self.kept().iter().find(|job| job.id == id && job.person == signed.me.id).cloned();
         let gone = signed.l.t(
             "Сервер больше не хранит этот файл. Загрузите его ещё раз: уже перенесённое не повторится",

@@ -1,13 +1,8 @@
 //! The part of an import's page that shows how a table was read, and lets the user map its columns and values.
 
-use crate::ui::Language;
-use axum::response::{IntoResponse as _, Response};
+use crate::prelude::*;
 use http::header;
-use maud::{Markup, html};
 use okno_import::{Certainty, IGNORED, Mapping, Mode, Reading};
-
-/// The fields of a posted form.
-pub type Posted = Vec<(String, String)>;
 
 /// Returns true while the user has to answer about some header.
 pub fn has_questions(reading: &Reading) -> bool {
@@ -23,7 +18,7 @@ fn values(reading: &Reading, given: &Mapping) -> Vec<(String, String, String)> {
 
 /// Adds the answers of [`form`] to a mapping.
 pub fn apply(reading: &Reading, given: &Mapping, posted: &Posted) -> Mapping {
-    let answer = |name: String| posted.iter().find(|(one, _)| *one == name).map(|(_, text)| text.trim());
+    let answer = |name: String| posted.0.iter().find(|(one, _)| *one == name).map(|(_, text)| text.trim());
     let mut mapping = given.clone();
     for (at, one) in reading.columns.iter().enumerate() {
         let is_news =
@@ -44,7 +39,7 @@ pub fn apply(reading: &Reading, given: &Mapping, posted: &Posted) -> Mapping {
 }
 
 pub fn mode(posted: &Posted) -> Option<Mode> {
-    posted.iter().find_map(|(name, value)| mode_named(value).filter(|_| name == "mode"))
+    posted.0.iter().find_map(|(name, value)| mode_named(value).filter(|_| name == "mode"))
 }
 
 pub fn mode_named(name: &str) -> Option<Mode> {
@@ -106,7 +101,9 @@ pub fn form(l: Language, path: &str, reading: &Reading, given: &Mapping) -> Mark
             h2 { (l.t("Соответствия", "Mapping")) }
             form.panel #mapping-form method="post" action=(path) {
                 table {
-                    thead { tr { th { (l.t("Столбец файла", "The file's column")) } th { (l.t("Первое значение", "First value")) } th { (l.t("Столбец Окна", "Okno's column")) } } }
+                    (columns(l, &[
+                        Column::Text("Столбец файла", "The file's column"), Column::Text("Первое значение", "First value"), Column::Text("Столбец Окна", "Okno's column"),
+                    ]))
                     tbody { @for (at, one) in reading.columns.iter().enumerate() { tr {
                         @let name = format!("column-{at}");
                         td {

@@ -4,42 +4,31 @@ mod jobs;
 pub(super) mod mapping;
 mod view;
 
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, get_post},
-    server::App,
-    ui::Language,
-    visit::SignedIn,
-};
+use crate::prelude::*;
 use axum::{
-    Extension, Form, Router,
-    extract::{DefaultBodyLimit, Multipart, Path},
-    response::{IntoResponse, Redirect},
+    Extension,
+    extract::{DefaultBodyLimit, Multipart},
 };
 use http::header;
 use jobs::{Jobs, Progress, Upload, blocking};
-use maud::Markup;
 use okno_import::{
     MAPPING_BYTES_MAX, Mapping, Message, Mode, Remote, UPLOAD_BYTES_MAX,
     migration::{self, Export, FileFormat, Known, Table},
 };
 use std::sync::Arc;
 
-const ROLES: &[&str] = &["administrator"];
-
-pub fn routes() -> Router<Arc<App>> {
+pub fn routes() -> Pages {
     // The other fields and the multipart framing need a little room.
     let large = DefaultBodyLimit::max(UPLOAD_BYTES_MAX + MAPPING_BYTES_MAX);
-    Router::new()
-        .route("/migration", get_post(start, check).layer(large))
-        .route("/migration/templates/{table}", get(template))
-        .route("/migration/exports/{table}", get(export))
-        .route("/migration/jobs/{id}", get_post(show, confirm))
-        .route("/migration/jobs/{id}/mapping", get_post(saved_mapping, remap))
-        .route("/migration/jobs/{id}/progress", get(progress))
-        .route("/migration/jobs/{id}/report", get(report))
-        .layer(Extension(Arc::new(Jobs::new())))
+    Pages::new()
+        .route("/migration", ADMINS, get_post(start, check).layer(large))
+        .route("/migration/templates/{table}", ADMINS, get(template))
+        .route("/migration/exports/{table}", ADMINS, get(export))
+        .route("/migration/jobs/{id}", ADMINS, get_post(show, confirm))
+        .route("/migration/jobs/{id}/mapping", ADMINS, get_post(saved_mapping, remap))
+        .route("/migration/jobs/{id}/progress", ADMINS, get(progress))
+        .route("/migration/jobs/{id}/report", ADMINS, get(report))
+        .sharing(Arc::new(Jobs::new()))
 }
 
 fn job_path(id: &str) -> String {
@@ -47,7 +36,6 @@ fn job_path(id: &str) -> String {
 }
 
 async fn start(signed: SignedIn) -> PageResult<Markup> {
-    signed.require_role(ROLES)?;
     Ok(view::start(&signed))
 }
 
@@ -56,7 +44,6 @@ async fn check(
     Extension(jobs): Extension<Arc<Jobs>>,
     mut form: Multipart,
 ) -> PageResult<Redirect> {
-    signed.require_role(ROLES)?;
     let l = signed.l;
     let incomplete = |_| {
         let ru = "Файл не дошёл целиком. Если он больше 10 МБ, разделите его или перенесите командой oknoctl import";
@@ -101,7 +88,7 @@ async fn remap(
     signed: SignedIn,
     Extension(jobs): Extension<Arc<Jobs>>,
     Path(id): Path<String>,
-    Form(posted): Form<mapping::Posted>,
+    posted: Posted,
 ) -> PageResult<Redirect> {
     let job = jobs.find(&signed, &id)?;
     let mapping = mapping::apply(&job.reading(), &job.upload.mapping, &posted);
@@ -155,7 +142,6 @@ async fn report(
 }
 
 fn table_of(signed: &SignedIn, name: &str) -> PageResult<Table> {
-    signed.require_role(ROLES)?;
     Table::parse(name).ok_or_else(|| PageError::not_found(signed.l))
 }
 

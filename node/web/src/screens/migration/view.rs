@@ -4,14 +4,7 @@ use super::{
     jobs::{Job, Progress},
     mapping,
 };
-use crate::{
-    ui::{
-        Language, page,
-        parts::{choice, note},
-    },
-    visit::SignedIn,
-};
-use maud::{Markup, html};
+use crate::prelude::*;
 use okno_import::{
     Mode,
     migration::{Fate, Report, Table},
@@ -43,7 +36,9 @@ pub fn start(signed: &SignedIn) -> Markup {
         }
         h2 { (l.t("Шаблоны и выгрузка", "Templates and export")) }
         table {
-            thead { tr { th { (l.t("Таблица", "Table")) } th { (l.t("Пустая, с подсказками", "Empty, with hints")) } th { (l.t("С данными Окна", "With Okno's data")) } } }
+            (columns(l, &[
+                Column::Text("Таблица", "Table"), Column::Text("Пустая, с подсказками", "Empty, with hints"), Column::Text("С данными Окна", "With Okno's data"),
+            ]))
             tbody { @for (table, title) in &tables { tr {
                 td { (title) }
                 td { a href={ "/migration/templates/" (table.name()) } download { (l.t("Скачать шаблон", "Download the template")) } }

@@ -1,6 +1,6 @@
 //! Labels for the occasions and delivery statuses of notices.
 
-use crate::ui::Language;
+use crate::prelude::*;
 use okno_client::v1::CaseNotice;
 
 pub fn occasion(l: Language, occasion: &str) -> &str {

@@ -5,46 +5,23 @@
 
 mod labels;
 
-use super::reception::{
-    draft::Fields,
-    people::{self, REPRESENTATIVE},
-};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::post,
-    server::App,
-    ui::{
-        Language,
-        failure::failure,
-        parts::{Field, field, note, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Form, Router,
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState};
-use serde::Deserialize;
-use std::sync::Arc;
+use super::reception::people::{self, REPRESENTATIVE};
+use crate::{prelude::*, ui::failure::failure};
+use okno_client::v1::CaseState;
 
 /// The number from which [`forms::meta`] derives the request id of the call that saves the notice choice at a
 /// reception. It is above the documents' numbers and below the acceptance's.
 const CHOICE_CALL: u32 = 999;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/notices", post(choose))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}/notices", CLERKS, post(choose))
 }
 
 /// Treats `METHOD_UNKNOWN` as an empty response. A node of the previous release returns it, and sends no
 /// notices either.
 fn default_if_unsupported<T: Default>(answer: PageResult<T>) -> PageResult<T> {
     match answer {
-        Err(error) if error.is("METHOD_UNKNOWN") => Ok(T::default()),
+        Err(error) if error.is(reason::METHOD_UNKNOWN) => Ok(T::default()),
         answer => answer,
     }
 }
@@ -131,7 +108,7 @@ pub async fn chosen(signed: &SignedIn, request: &str, case: &str, form: &Fields)
         party_id: 0,
     };
     match signed.call(request).await {
-        Err(error) if error.is("FIELD_INVALID") => Err(PageError::new(
+        Err(error) if error.is(reason::FIELD_INVALID) => Err(PageError::new(
             signed.l,
             signed.l.t(
                 "На этот номер или адрес сообщать нельзя. Снимите отметку и примите документы; другой можно указать в деле.",
@@ -171,7 +148,7 @@ pub fn section(l: Language, case: &v1::Case, listing: &v1::ListCaseNoticesRespon
                 @if listing.full { (note(l, false, l.t("По этому делу уведомлений слишком много: новые не отправляются", "This case has had too many notices: no more are sent"))) }
                 @if !listing.notices.is_empty() {
                     table {
-                        thead { tr { th { (l.t("О чём", "About")) } th { (l.t("Куда", "To")) } th { (l.t("Что с ним", "Fate")) } } }
+                        (columns(l, &[Column::Text("О чём", "About"), Column::Text("Куда", "To"), Column::Text("Что с ним", "Fate")]))
                         tbody { @for one in listing.notices.iter().rev() { (row(l, one, offset)) } }
                     }
                 }
@@ -279,7 +256,6 @@ struct ChoiceForm {
 }
 
 async fn choose(signed: SignedIn, Path(id): Path<String>, Form(form): Form<ChoiceForm>) -> PageResult {
-    signed.require_role(&["officer", "head"])?;
     let l = signed.l;
     let invalid = |name: &str| {
         let expected = match name {

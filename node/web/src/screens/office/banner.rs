@@ -6,10 +6,9 @@
 use super::tasks;
 use crate::{
     office::{OfficeClock, OfficeStatus, millis},
-    ui::{Language, counted, time},
-    visit::SignedIn,
+    prelude::*,
+    ui::counted,
 };
-use maud::{Markup, html};
 use okno_application::limits::OFFLINE_MAX_MS;
 use prost_types::Timestamp;
 
@@ -36,7 +35,7 @@ impl LinkBanner {
     /// state, which exists once one of its pages is open.
     pub fn of(signed: &SignedIn) -> Self {
         let (l, app) = (signed.l, &signed.visit.app);
-        let officer = signed.is("officer") || signed.is("head");
+        let officer = signed.is_among(CLERKS);
         let own = signed.office().ok().filter(|_| officer);
         if let Some(status) = app.settings.status() {
             let here = signed.me.works_in.iter().find(|office| office.code == status.office);
@@ -59,7 +58,7 @@ impl LinkBanner {
                     "Очередь ведёт офисный сервер: откройте страницы по его адресу. Здесь не видно, что офис сделал с тех пор.",
                     "Its own machine keeps the queue: open the pages there. What the office has done since is not seen here.",
                 ))
-                @if signed.is("head") { " " a href="/head/machine" { (l.t("Если сервер неисправен", "If the machine is dead")) } }
+                @if signed.is(Role::Head) { " " a href="/head/machine" { (l.t("Если сервер неисправен", "If the machine is dead")) } }
             }
         };
         Self { markup, announcement, tasks }

@@ -2,19 +2,13 @@
 //! user did nothing wrong.
 
 use super::banner;
-use crate::{
-    error::PageError,
-    server::App,
-    ui::{Language, page},
-    visit::{SignedIn, Visit},
-};
+use crate::{prelude::*, server::App};
+use axum::extract::FromRequestParts;
 use axum::{
-    extract::{FromRequestParts, Request, State},
+    extract::{Request, State},
     middleware::Next,
-    response::{IntoResponse, Response},
 };
 use http::{Method, StatusCode, header};
-use maud::html;
 use std::sync::Arc;
 
 /// Middleware around every screen. It shows a fallback page if the office server has stopped serving, or if a

@@ -12,22 +12,13 @@ mod tasks;
 
 pub use fallback::offline_fallback;
 
-use crate::{
-    error::PageResult,
-    routing::{get, post},
-    server::App,
-    visit::SignedIn,
-};
-use axum::Router;
-use okno_client::v1;
-use serde::Deserialize;
-use std::sync::Arc;
+use crate::prelude::*;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route(tasks::PATH, get(tasks::show))
-        .route("/tasks/close", post(tasks::close))
-        .route("/machine/give-up", post(office_server::retire))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route(tasks::PATH, CLERKS, get(tasks::show))
+        .route("/tasks/close", CLERKS, post(tasks::close))
+        .route("/machine/give-up", MANAGERS, post(office_server::retire))
 }
 
 /// The query parameters of the task list.

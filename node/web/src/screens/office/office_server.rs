@@ -1,16 +1,7 @@
 //! Displays an office server's status to its head and to administrators, and lets them retire it.
 
-use crate::{
-    error::PageResult,
-    forms,
-    screens::url_with,
-    ui::{Language, parts::request, time},
-    visit::SignedIn,
-};
-use axum::{Form, response::Redirect};
-use maud::{Markup, html};
-use okno_client::v1::{self, MachineStage};
-use serde::Deserialize;
+use crate::prelude::*;
+use okno_client::v1::MachineStage;
 
 /// Fetches the current and former servers of an office. The list may be empty.
 pub async fn of(signed: &SignedIn, office: &str) -> PageResult<v1::OfficeMachines> {
@@ -93,8 +84,7 @@ pub(super) struct RetireForm {
 }
 
 pub(super) async fn retire(signed: SignedIn, Form(form): Form<RetireForm>) -> PageResult<Redirect> {
-    signed.require_role(&["head", "administrator"])?;
-    let page = if signed.is("head") { "/head/machine" } else { "/admin/machines/one" };
+    let page = if signed.is(Role::Head) { "/head/machine" } else { "/admin/machines/one" };
     let to = url_with(page, &[("office", &form.office)]);
     signed
         .call(v1::GiveUpMachineRequest { meta: forms::meta(&form.request, 0), office: form.office })

@@ -2,28 +2,13 @@
 //! sides until someone resolves it.
 
 use super::{TasksQuery, office};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    screens::{cases::CASE_ROLES, url_with},
-    ui::{
-        Language, labels, page,
-        parts::{Field, empty_message, field, note, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{Form, extract::Query, response::Redirect};
-use maud::{Markup, html};
+use crate::prelude::*;
 use okno_application::limits::NOTE_MAX;
-use okno_client::v1;
-use serde::Deserialize;
 
 pub const PATH: &str = "/tasks";
 const PAGE_SIZE: u32 = 20;
 
 pub(super) async fn show(signed: SignedIn, Query(query): Query<TasksQuery>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, office(&signed, &query.office)?);
     let code = office.code.clone();
     // Request one extra task to learn whether there is a next page.
@@ -59,7 +44,7 @@ fn card(l: Language, office: &v1::Office, task: &v1::OfficeTask) -> Markup {
         section.panel.task id=(format!("task-{}", task.number)) data-why=(task.why) {
             h2 { "№ " (task.number) ". " (task.title) }
             p {
-                @if task.stands { span.tag { (l.t("сделанное в офисе в силе", "what the office did stands")) } }
+                @if task.stands { (Tag::Plain.of(l.t("сделанное в офисе в силе", "what the office did stands"))) }
                 @else { span.tag.bad { (l.t("сделанное в офисе не вступило в силу", "what the office did is not in force")) } }
                 @if !task.case_id.is_empty() {
                     " " a href=(format!("/cases/{}", task.case_id)) { (l.t("Дело ", "Case ")) (labels::number(&task.case_number)) }
@@ -92,7 +77,6 @@ pub(super) struct CloseForm {
 }
 
 pub(super) async fn close(signed: SignedIn, Form(form): Form<CloseForm>) -> PageResult<Redirect> {
-    signed.require_role(CASE_ROLES)?;
     let (l, note) = (signed.l, form.note.trim().to_owned());
     if note.is_empty() {
         return Err(

@@ -1,24 +1,13 @@
 //! Prints everything that the parties sign at a reception in one print job.
 
-use super::{CASE_ROLES, PrintQuery, case::stored, local_path, printed};
+use super::{PrintQuery, case::stored, local_path, printed};
 use crate::{
-    error::PageResult,
-    routing::get,
+    prelude::*,
     screens::{complex, reception::batch},
-    server::App,
-    ui::Language,
-    visit::SignedIn,
 };
-use axum::{
-    Router,
-    extract::{Path, Query},
-};
-use maud::{Markup, html};
-use okno_client::v1;
-use std::sync::Arc;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/print/all", get(print_all))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}/print/all", CLERKS, get(print_all))
 }
 
 /// Renders the button, with the key F7, that prints an accepted case's receipt, application and consents.
@@ -78,7 +67,6 @@ async fn print_all(
     Path(id): Path<String>,
     Query(mut query): Query<PrintQuery>,
 ) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     // A complex request has one receipt, and the other forms for each case.
     let (receipt, cases) = match complex::of(&signed, &id).await? {
         Some(request) => (

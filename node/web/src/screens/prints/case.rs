@@ -1,34 +1,20 @@
 //! The printed forms of a case: printing one, listing those already printed, and attaching the scan of a
 //! signed one.
 
-use super::{CASE_ROLES, local_path, print_url, sheet};
+use super::{local_path, print_url, sheet};
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::post,
+    prelude::*,
     screens::files::{self, UploadForm},
-    server::App,
-    ui::{
-        Language,
-        parts::{Field, action_form, choice, field, note, request},
-        time,
-    },
-    visit::SignedIn,
 };
-use axum::{
-    Form, Router,
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState};
-use serde::Deserialize;
-use std::{collections::BTreeMap, sync::Arc};
+use okno_client::v1::CaseState;
+use std::collections::BTreeMap;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/cases/{id}/prints", post(print))
-        .route("/files/signed/{id}", files::upload_route(signed))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}/prints", CLERKS, post(print)).route(
+        "/files/signed/{id}",
+        CLERKS,
+        files::upload_route(signed),
+    )
 }
 
 fn name(l: Language, form: &str) -> &str {
@@ -66,7 +52,7 @@ pub(super) async fn stored(signed: &SignedIn, case: &str, form: &str) -> PageRes
     };
     let made = signed.call(request).await?;
     // Until the cluster's feature level supports files, sheets are never stored, which needs no warning.
-    let not_stored = !matches!(made.not_kept.as_str(), "" | "FEATURE_LEVEL_LOW");
+    let not_stored = !matches!(made.not_kept.as_str(), "" | reason::FEATURE_LEVEL_LOW);
     let text = l.t(
         "Хранилище файлов сейчас недоступно: эта расписка составлена заново и в дело не записана. Печатать её можно.",
         "Files cannot be reached now: this receipt was made anew and is not kept with the case. It can be printed.",
@@ -150,10 +136,7 @@ pub fn section(
             h2 { (l.t("Бланки", "Forms")) }
             @if !prints.is_empty() {
                 table {
-                    thead { tr {
-                        th { "№" } th { (l.t("Бланк", "Form")) } th { (l.t("Составлен", "Made")) }
-                        th { span.unseen { (l.t("Действия", "Actions")) } }
-                    } }
+                    (columns(l, &[Column::Text("№", "№"), Column::Text("Бланк", "Form"), Column::Text("Составлен", "Made"), Column::Actions]))
                     tbody { @for one in prints { tr {
                         th scope="row" { (one.number) }
                         td {
@@ -214,7 +197,6 @@ struct PrintForm {
 }
 
 async fn print(signed: SignedIn, Path(id): Path<String>, Form(wanted): Form<PrintForm>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let back = local_path(&wanted.back).map_or_else(|| format!("/cases/{id}"), str::to_owned);
     let request = v1::PrintCaseFormRequest {
         meta: forms::meta(&wanted.request, 0),
@@ -237,7 +219,6 @@ async fn print(signed: SignedIn, Path(id): Path<String>, Form(wanted): Form<Prin
 
 async fn signed(Path(id): Path<String>, form: UploadForm) -> PageResult {
     let signed = &form.signed;
-    signed.require_role(CASE_ROLES)?;
     let (print, scans) = (form.text("print").parse().unwrap_or_default(), form.files("signed"));
     if scans.is_empty() {
         return Err(PageError::new(

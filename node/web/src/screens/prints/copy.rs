@@ -1,30 +1,11 @@
 //! Prints a paper copy of an electronic result or extract (R-C8). The officer chooses the original.
 
-use super::{CASE_ROLES, local_path, print_url};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::get_post,
-    screens::scans::notes,
-    server::App,
-    ui::{
-        labels, page,
-        parts::{Field, empty_message, field, request},
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Form, Router,
-    extract::{Path, Query},
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, copy_original::Of};
-use serde::Deserialize;
-use std::sync::Arc;
+use super::{local_path, print_url};
+use crate::{prelude::*, screens::scans::notes};
+use okno_client::v1::copy_original::Of;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/copy", get_post(show, make))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}/copy", CLERKS, get_post(show, make))
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -90,7 +71,6 @@ async fn originals(signed: &SignedIn, case: &v1::Case) -> PageResult<(Vec<(Strin
 }
 
 async fn show(signed: SignedIn, Path(id): Path<String>, Query(told): Query<CopyForm>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let case =
         signed.call(v1::GetCaseRequest { case_id: id.clone(), read: None }).await?.case.unwrap_or_default();
@@ -134,7 +114,6 @@ async fn show(signed: SignedIn, Path(id): Path<String>, Query(told): Query<CopyF
 }
 
 async fn make(signed: SignedIn, Path(id): Path<String>, Form(form): Form<CopyForm>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let chosen = form.original.split_once(':').and_then(|(kind, number)| Some((kind, number.parse().ok()?)));
     let of = match chosen {
         Some(("document", number)) => Of::Document(number),

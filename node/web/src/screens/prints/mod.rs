@@ -16,30 +16,12 @@ mod copy;
 pub use all::{print_all_button, receipts, together};
 pub use case::{beside_receipt, list, section, stored_sheet};
 
-use super::url_with;
-use crate::{
-    assets,
-    error::PageResult,
-    routing::get,
-    server::App,
-    ui::{Language, page},
-    visit::SignedIn,
-};
-use axum::{
-    Router,
-    extract::{Path, Query},
-};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
-use std::sync::Arc;
+use crate::{assets, prelude::*};
 
-const CASE_ROLES: &[&str] = &["officer", "head"];
-
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/print/{file}", get(show_stored))
-        .route("/consultation", get(consultation))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/print/{file}", CLERKS, get(show_stored))
+        .route("/consultation", CLERKS, get(consultation))
         .merge(all::routes())
         .merge(case::routes())
         .merge(copy::routes())
@@ -116,14 +98,12 @@ async fn show_stored(
     Path(file): Path<String>,
     Query(query): Query<PrintQuery>,
 ) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let html = signed.call(v1::GetSheetRequest { file, read: None }).await?.sheet;
     let notes = html! { @if query.blank_missing { (case::blank_missing(signed.l)) } };
     Ok(printed(&signed, signed.l.t("Печать бланка", "Printing a form"), &html, notes, &query))
 }
 
 async fn consultation(signed: SignedIn, Query(query): Query<PrintQuery>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let request = v1::RenderConsultationRequest {
         office: signed.office()?.code.clone(),
         service: query.service.clone(),

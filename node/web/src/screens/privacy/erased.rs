@@ -1,31 +1,23 @@
 //! The list of erased records, the act of destruction and the log extract.
 
-use super::{PAGE, RESPONSIBLE, enter, frame, input, printable, records_table};
+use super::{PAGE, enter, frame, input, printable, records_table};
 use crate::{
-    error::{PageError, PageResult},
-    screens::{
-        registers::{FormPairs, attach_to_field, next_page_link},
-        url_with,
-    },
-    ui::{Language, parts::note},
-    visit::SignedIn,
+    prelude::*,
+    screens::registers::{attach_to_field, next_page_link},
 };
-use axum::extract::Query;
-use maud::{Markup, html};
-use okno_client::v1;
 
 const PATH: &str = "/privacy/erased";
 /// The maximum number of records in an act that a page prints.
 const ACT_RECORDS: u32 = 1_000;
 
-fn selection(query: &FormPairs) -> v1::ListErasuresRequest {
+fn selection(query: &Posted) -> v1::ListErasuresRequest {
     v1::ListErasuresRequest {
-        from: query.get("from"),
-        to: query.get("to"),
-        record: query.get("record"),
-        request: query.get("of"),
+        from: query.text("from"),
+        to: query.text("to"),
+        record: query.text("record"),
+        request: query.text("of"),
         page_size: PAGE,
-        page_token: query.get("page"),
+        page_token: query.text("page"),
         ..Default::default()
     }
 }
@@ -38,9 +30,9 @@ pub(super) fn links(l: Language, selection: &[(&str, &str)]) -> Markup {
     } }
 }
 
-pub(super) async fn list(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+pub(super) async fn list(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let (l, offset) = (signed.l, enter(&signed).await?);
-    let (from, to) = (query.get("from"), query.get("to"));
+    let (from, to) = (query.text("from"), query.text("to"));
     let period = [("from", from.as_str()), ("to", to.as_str())];
     let found = match signed.call(selection(&query)).await.map_err(attach_to_field) {
         Ok(found) => html! {
@@ -64,8 +56,7 @@ pub(super) async fn list(signed: SignedIn, Query(query): Query<FormPairs>) -> Pa
     Ok(frame(&signed, PATH, "", content))
 }
 
-async fn sheets(signed: &SignedIn, query: &FormPairs) -> PageResult<v1::ListErasuresResponse> {
-    signed.require_role(RESPONSIBLE)?;
+async fn sheets(signed: &SignedIn, query: &Posted) -> PageResult<v1::ListErasuresResponse> {
     let l = signed.l;
     let found = signed
         .call(v1::ListErasuresRequest { sheets: true, page_size: ACT_RECORDS, ..selection(query) })
@@ -85,12 +76,12 @@ async fn sheets(signed: &SignedIn, query: &FormPairs) -> PageResult<v1::ListEras
     }
 }
 
-pub(super) async fn act(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+pub(super) async fn act(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let sheet = sheets(&signed, &query).await?.act;
     printable(&signed, signed.l.t("Акт об уничтожении", "Act of destruction"), &sheet, PATH).await
 }
 
-pub(super) async fn extract(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+pub(super) async fn extract(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let sheet = sheets(&signed, &query).await?.log_extract;
     printable(&signed, signed.l.t("Выгрузка из журнала", "Log extract"), &sheet, PATH).await
 }

@@ -5,25 +5,9 @@ mod record;
 mod requests;
 mod terms;
 
-use super::{prints, registers::FormPairs, url_with};
-use crate::{
-    error::PageResult,
-    routing::{get, get_post, post},
-    server::App,
-    ui::{
-        Language, labels, page,
-        parts::{Field, empty_message, field, note},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::Router;
-use maud::{Markup, html};
-use okno_client::v1;
-use std::sync::Arc;
+use super::prints;
+use crate::prelude::*;
 
-/// The roles that are responsible for personal data.
-pub const RESPONSIBLE: &[&str] = &["security"];
 /// The number of rows on a page.
 const PAGE: u32 = 20;
 
@@ -36,30 +20,29 @@ const TABS: [(&str, &str, &str); 6] = [
     ("/privacy/operator", "Оператор", "Operator"),
 ];
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/privacy", get(requests::list))
-        .route("/privacy/new", get_post(requests::begin, requests::find))
-        .route("/privacy/requests", post(requests::register))
-        .route("/privacy/requests/{id}", get(requests::show))
-        .route("/privacy/requests/{id}/extend", post(requests::extend))
-        .route("/privacy/requests/{id}/close", post(requests::close))
-        .route("/privacy/requests/{id}/answer", get(requests::answer))
-        .route("/privacy/requests/{id}/answer.json", get(requests::answer_json))
-        .route("/privacy/record", get(record::show))
-        .route("/privacy/record/hold", post(record::hold))
-        .route("/privacy/record/erase", post(record::erase))
-        .route("/privacy/holds", get(record::holds))
-        .route("/privacy/erased", get(erased::list))
-        .route("/privacy/erased/act", get(erased::act))
-        .route("/privacy/erased/extract", get(erased::extract))
-        .route("/privacy/terms", get_post(terms::show, terms::save))
-        .route("/privacy/operator", get_post(terms::operator, terms::save_operator))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/privacy", SECURITY, get(requests::list))
+        .route("/privacy/new", SECURITY, get_post(requests::begin, requests::find))
+        .route("/privacy/requests", SECURITY, post(requests::register))
+        .route("/privacy/requests/{id}", SECURITY, get(requests::show))
+        .route("/privacy/requests/{id}/extend", SECURITY, post(requests::extend))
+        .route("/privacy/requests/{id}/close", SECURITY, post(requests::close))
+        .route("/privacy/requests/{id}/answer", SECURITY, get(requests::answer))
+        .route("/privacy/requests/{id}/answer.json", SECURITY, get(requests::answer_json))
+        .route("/privacy/record", SECURITY, get(record::show))
+        .route("/privacy/record/hold", SECURITY, post(record::hold))
+        .route("/privacy/record/erase", SECURITY, post(record::erase))
+        .route("/privacy/holds", SECURITY, get(record::holds))
+        .route("/privacy/erased", SECURITY, get(erased::list))
+        .route("/privacy/erased/act", SECURITY, get(erased::act))
+        .route("/privacy/erased/extract", SECURITY, get(erased::extract))
+        .route("/privacy/terms", SECURITY, get_post(terms::show, terms::save))
+        .route("/privacy/operator", SECURITY, get_post(terms::operator, terms::save_operator))
 }
 
 /// Checks the role, and returns the region's UTC offset in minutes.
 async fn enter(signed: &SignedIn) -> PageResult<i32> {
-    signed.require_role(RESPONSIBLE)?;
     super::names::region_offset(&signed.visit).await
 }
 
@@ -98,8 +81,8 @@ async fn printable(signed: &SignedIn, title: &str, sheet: &str, back: &str) -> P
 }
 
 /// Renders the text field `name` with the value that `form` has for it.
-fn input(form: &FormPairs, name: &str, label: &str, hint: &str) -> Markup {
-    field(Field { name, label, hint, value: &form.get(name), ..Field::default() })
+fn input(form: &Posted, name: &str, label: &str, hint: &str) -> Markup {
+    field(Field { name, label, hint, value: form.get(name), ..Field::default() })
 }
 
 fn hidden(name: &str, value: &str) -> Markup {
@@ -137,9 +120,9 @@ fn record_state(l: Language, record: &v1::PrivacyRecord, offset: i32) -> Markup 
             (if erasure.ground == "term" { l.t("истёк срок хранения", "the retention term was over") } else { &erasure.reason })
         } @else {
             (if record.open { l.t("в работе", "open") } else { l.t("хранится", "kept") })
-            @if record.blocked { " " span.tag.late { (l.t("блокировано", "blocked")) } }
-            @if record.consent_withdrawn { " " span.tag { (l.t("согласие отозвано", "consent withdrawn")) } }
-            @if let Some(hold) = &record.hold { " " span.tag.late { (l.t("удержание", "on hold")) } " " (super::names::clipped(&hold.reason, 80)) }
+            @if record.blocked { " " (Tag::Late.of(l.t("блокировано", "blocked"))) }
+            @if record.consent_withdrawn { " " (Tag::Plain.of(l.t("согласие отозвано", "consent withdrawn"))) }
+            @if let Some(hold) = &record.hold { " " (Tag::Late.of(l.t("удержание", "on hold"))) " " (super::names::clipped(&hold.reason, 80)) }
         }
     }
 }
@@ -148,7 +131,9 @@ fn records_table(l: Language, records: &[v1::PrivacyRecord], offset: i32) -> Mar
     html! {
         @if records.is_empty() { (empty_message(l.t("Таких записей нет.", "There are no such records."))) } @else {
             table #records {
-                thead { tr { th { (l.t("Запись", "Record")) } th { (l.t("Услуга или реестр", "Service or register")) } th { (l.t("Состояние", "State")) } } }
+                (columns(l, &[
+                    Column::Text("Запись", "Record"), Column::Text("Услуга или реестр", "Service or register"), Column::Text("Состояние", "State"),
+                ]))
                 tbody { @for one in records { tr {
                     th scope="row" { (record_link(l, one, "")) }
                     td { (super::names::clipped(&one.subject, 60)) } td { (record_state(l, one, offset)) }

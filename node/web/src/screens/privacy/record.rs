@@ -2,27 +2,15 @@
 
 use super::{PAGE, confirmation, enter, erased, frame, hidden, input, record_link, records_table};
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    screens::{
-        registers::{FormPairs, attach_to_field, next_page_link},
-        url_with,
-    },
-    ui::{
-        Language,
-        parts::{Field, field, note, request},
-    },
-    visit::SignedIn,
+    prelude::*,
+    screens::registers::{attach_to_field, next_page_link},
 };
-use axum::{Form, extract::Query, response::Redirect};
 use http::StatusCode;
-use maud::{Markup, html};
-use okno_client::v1;
 
 const PATH: &str = "/privacy/record";
 
-pub(super) async fn show(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
-    let (l, offset, record) = (signed.l, enter(&signed).await?, query.get("record"));
+pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+    let (l, offset, record) = (signed.l, enter(&signed).await?, query.text("record"));
     let found = match record.trim() {
         "" => html! {},
         _ => {
@@ -52,7 +40,7 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<FormPairs>) -> Pa
 }
 
 /// Renders what can be done with the first of the records. The others are erased with it.
-fn actions(l: Language, found: &v1::PreviewErasureResponse, query: &FormPairs) -> Markup {
+fn actions(l: Language, found: &v1::PreviewErasureResponse, query: &Posted) -> Markup {
     let records = &found.records;
     let Some(first) = records.first() else { return html! {} };
     let left = || records.iter().filter(|one| one.erasure.is_none());
@@ -67,7 +55,7 @@ fn actions(l: Language, found: &v1::PreviewErasureResponse, query: &FormPairs) -
             ..Field::default()
         })
     };
-    let prefilled = query.get("reason");
+    let prefilled = query.text("reason");
     html! {
         @if first.erasure.is_some() { (erased::links(l, &[("record", &first.record)])) } @else {
             form.panel #hold method="post" action="/privacy/record/hold" {
@@ -100,38 +88,36 @@ fn actions(l: Language, found: &v1::PreviewErasureResponse, query: &FormPairs) -
     }
 }
 
-pub(super) async fn hold(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
-    signed.require_role(super::RESPONSIBLE)?;
+pub(super) async fn hold(signed: SignedIn, form: Posted) -> PageResult<Redirect> {
     let request = v1::PutHoldRequest {
-        meta: forms::meta(&form.get("request"), 0),
-        record: form.get("record"),
-        reason: form.get("reason"),
+        meta: form.meta(),
+        record: form.text("record"),
+        reason: form.text("reason"),
         release: form.has("release"),
     };
     signed.call(request).await.map_err(attach_to_field)?;
-    Ok(Redirect::to(&url_with(PATH, &[("record", &form.get("record"))])))
+    Ok(Redirect::to(&url_with(PATH, &[("record", form.get("record"))])))
 }
 
-pub(super) async fn erase(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
-    signed.require_role(super::RESPONSIBLE)?;
+pub(super) async fn erase(signed: SignedIn, form: Posted) -> PageResult<Redirect> {
     if !form.has("confirm") {
         return Err(PageError::new(signed.l, signed.l.t("Подтвердите уничтожение", "Confirm the erasure")));
     }
     let request = v1::EraseRecordRequest {
-        meta: forms::meta(&form.get("request"), 0),
-        record: form.get("record"),
-        reason: form.get("reason"),
+        meta: form.meta(),
+        record: form.text("record"),
+        reason: form.text("reason"),
         confirm_open: form.has("confirm-open"),
         confirm_hold: form.has("confirm-hold"),
     };
     signed.call(request).await.map_err(attach_to_field)?;
-    Ok(Redirect::to(&url_with(PATH, &[("record", &form.get("record"))])))
+    Ok(Redirect::to(&url_with(PATH, &[("record", form.get("record"))])))
 }
 
-pub(super) async fn holds(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+pub(super) async fn holds(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let found = signed
-        .call(v1::ListHoldsRequest { read: None, page_size: PAGE, page_token: query.get("page") })
+        .call(v1::ListHoldsRequest { read: None, page_size: PAGE, page_token: query.text("page") })
         .await?;
     let content = html! {
         p { (l.t("Эти записи на удержании или блокированы и не уничтожаются по сроку хранения.", "These records are on hold or blocked, so their retention terms do not erase them.")) }

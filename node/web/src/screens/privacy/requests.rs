@@ -1,25 +1,11 @@
 //! The register of people's requests. The search for a person is posted, so that no name appears in a URL.
 
-use super::{PAGE, RESPONSIBLE, enter, erased, frame, printable, record_label, record_link, record_state};
+use super::{PAGE, enter, erased, frame, printable, record_label, record_link, record_state};
 use crate::{
-    error::PageResult,
-    forms,
-    screens::registers::{FormPairs, attach_to_field, next_page_link},
-    ui::{
-        Language,
-        parts::{Field, choice, empty_message, field, note, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Form,
-    extract::{Path, Query},
-    response::{IntoResponse, Redirect, Response},
+    prelude::*,
+    screens::registers::{attach_to_field, next_page_link},
 };
 use http::header;
-use maud::{Markup, html};
-use okno_client::v1;
 
 const PATH: &str = "/privacy";
 
@@ -48,7 +34,7 @@ fn path(id: &str) -> String {
 fn due(l: Language, request: &v1::PrivacyRequest) -> Markup {
     html! {
         @match &request.deadline {
-            Some(deadline) => { (time::day(&deadline.date)) @if deadline.passed { " " span.tag.late { (l.t("просрочено", "overdue")) } } }
+            Some(deadline) => { (time::day(&deadline.date)) @if deadline.passed { " " (Tag::Late.of(l.t("просрочено", "overdue"))) } }
             None => (l.t("нет производственного календаря", "no production calendar")),
         }
     }
@@ -65,20 +51,19 @@ fn outcome(l: Language, request: &v1::PrivacyRequest) -> &'static str {
 fn person(l: Language, one: &v1::PersonRecord) -> Markup {
     html! {
         (one.name) " " (time::day(&one.birth_date))
-        @if one.representative { " " span.tag { (l.t("представитель", "representative")) } }
-        @if one.shared { " " span.tag.late { (l.t("в деле есть другие люди", "shared with other people")) } }
-        @if one.doubtful { " " span.tag.late { (l.t("совпало только имя", "only the name matches")) } }
+        @if one.representative { " " (Tag::Plain.of(l.t("представитель", "representative"))) }
+        @if one.shared { " " (Tag::Late.of(l.t("в деле есть другие люди", "shared with other people"))) }
+        @if one.doubtful { " " (Tag::Late.of(l.t("совпало только имя", "only the name matches"))) }
     }
 }
 
-pub(super) async fn list(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
-    signed.require_role(RESPONSIBLE)?;
+pub(super) async fn list(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let (l, open_only) = (signed.l, !query.has("all"));
     let request = v1::ListPrivacyRequestsRequest {
         read: None,
         open_only,
         page_size: PAGE,
-        page_token: query.get("page"),
+        page_token: query.text("page"),
     };
     let found = signed.call(request).await?;
     let content = html! {
@@ -95,7 +80,7 @@ pub(super) async fn list(signed: SignedIn, Query(query): Query<FormPairs>) -> Pa
                 } } }
             }
         }
-        (next_page_link(l, PATH, &[("all", &query.get("all"))], &found.next_page_token))
+        (next_page_link(l, PATH, &[("all", query.get("all"))], &found.next_page_token))
     };
     Ok(frame(&signed, PATH, "", content))
 }
@@ -120,13 +105,11 @@ fn search_page(signed: &SignedIn, value: &str, found: Markup) -> Markup {
 }
 
 pub(super) async fn begin(signed: SignedIn) -> PageResult<Markup> {
-    signed.require_role(RESPONSIBLE)?;
     Ok(search_page(&signed, "", html! {}))
 }
 
-pub(super) async fn find(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Markup> {
-    signed.require_role(RESPONSIBLE)?;
-    let (l, typed) = (signed.l, form.get("person"));
+pub(super) async fn find(signed: SignedIn, form: Posted) -> PageResult<Markup> {
+    let (l, typed) = (signed.l, form.text("person"));
     let search = v1::FindPersonRecordsRequest { read: None, person: typed.clone() };
     let found = signed.call(search).await.map_err(attach_to_field)?;
     let content = html! {
@@ -151,8 +134,7 @@ pub(super) async fn find(signed: SignedIn, Form(form): Form<FormPairs>) -> PageR
     Ok(search_page(&signed, &typed, content))
 }
 
-pub(super) async fn register(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
-    signed.require_role(RESPONSIBLE)?;
+pub(super) async fn register(signed: SignedIn, form: Posted) -> PageResult<Redirect> {
     let chosen = |value: &str| {
         let mut words = value.splitn(4, ' ');
         let (party, representative) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
@@ -161,10 +143,10 @@ pub(super) async fn register(signed: SignedIn, Form(form): Form<FormPairs>) -> P
         Some(v1::PersonRecord { record, party, party_id, representative, ..Default::default() })
     };
     let request = v1::RegisterPrivacyRequestRequest {
-        meta: forms::meta(&form.get("request"), 0),
-        kind: form.get("kind"),
-        reference: form.get("reference"),
-        received_on: form.get("received_on"),
+        meta: form.meta(),
+        kind: form.text("kind"),
+        reference: form.text("reference"),
+        received_on: form.text("received_on"),
         records: form.all("records").filter_map(chosen).collect(),
     };
     let registered = signed.call(request).await.map_err(attach_to_field)?.request.unwrap_or_default();
@@ -207,7 +189,7 @@ pub(super) async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult
         } }
         @if found.records.is_empty() { (empty_message(l.t("Записей об этом человеке нет.", "There are no records of this person."))) } @else {
             table #records {
-                thead { tr { th { (l.t("Запись", "Record")) } th { (l.t("Человек", "Person")) } th { (l.t("Состояние", "State")) } } }
+                (columns(l, &[Column::Text("Запись", "Record"), Column::Text("Человек", "Person"), Column::Text("Состояние", "State")]))
                 tbody { @for (row, record) in rows() { tr {
                     th scope="row" { (record_link(l, record, &reason)) } td { (person(l, row)) } td { (record_state(l, record, offset)) }
                 } } }
@@ -240,40 +222,27 @@ pub(super) async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult
     Ok(frame(&signed, PATH, &title, content))
 }
 
-pub(super) async fn extend(
-    signed: SignedIn,
-    Path(id): Path<String>,
-    Form(form): Form<FormPairs>,
-) -> PageResult<Redirect> {
-    signed.require_role(RESPONSIBLE)?;
-    let (meta, here) = (forms::meta(&form.get("request"), 0), path(&id));
-    let request = v1::ExtendPrivacyRequestRequest { meta, request: id, reason: form.get("reason") };
+pub(super) async fn extend(signed: SignedIn, Path(id): Path<String>, form: Posted) -> PageResult<Redirect> {
+    let (meta, here) = (form.meta(), path(&id));
+    let request = v1::ExtendPrivacyRequestRequest { meta, request: id, reason: form.text("reason") };
     signed.call(request).await.map_err(attach_to_field)?;
     Ok(Redirect::to(&here))
 }
 
-pub(super) async fn close(
-    signed: SignedIn,
-    Path(id): Path<String>,
-    Form(form): Form<FormPairs>,
-) -> PageResult<Redirect> {
-    signed.require_role(RESPONSIBLE)?;
-    let (meta, here, refused) =
-        (forms::meta(&form.get("request"), 0), path(&id), form.get("result") == "refused");
-    let request = v1::ClosePrivacyRequestRequest { meta, request: id, refused, answer: form.get("answer") };
+pub(super) async fn close(signed: SignedIn, Path(id): Path<String>, form: Posted) -> PageResult<Redirect> {
+    let (meta, here, refused) = (form.meta(), path(&id), form.text("result") == "refused");
+    let request = v1::ClosePrivacyRequestRequest { meta, request: id, refused, answer: form.text("answer") };
     signed.call(request).await.map_err(attach_to_field)?;
     Ok(Redirect::to(&here))
 }
 
 pub(super) async fn answer(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
-    signed.require_role(RESPONSIBLE)?;
     let back = path(&id);
     let sheet = signed.call(v1::GetPersonExportRequest { read: None, request: id }).await?.sheet;
     printable(&signed, signed.l.t("Сведения для человека", "The person's data"), &sheet, &back).await
 }
 
 pub(super) async fn answer_json(signed: SignedIn, Path(id): Path<String>) -> PageResult<Response> {
-    signed.require_role(RESPONSIBLE)?;
     let json = signed.call(v1::GetPersonExportRequest { read: None, request: id }).await?.json;
     let headers = [
         (header::CONTENT_TYPE, "application/json"),

@@ -1,24 +1,14 @@
 //! The retention terms, with the preview that comes before every change, and the operator's legal entity.
 
-use super::{PAGE, RESPONSIBLE, confirmation, enter, frame, hidden, input, records_table, requests};
+use super::{PAGE, confirmation, enter, frame, hidden, input, records_table, requests};
 use crate::{
-    error::{PageError, PageResult},
-    forms,
+    prelude::*,
     screens::{
         names::{self, clipped},
-        registers::{FormPairs, attach_to_field, next_page_link},
-        url_with,
+        registers::{attach_to_field, next_page_link},
     },
-    ui::{
-        Language,
-        parts::{Field, choice, empty_message, field, note, request},
-    },
-    visit::SignedIn,
 };
-use axum::{Form, extract::Query, response::Redirect};
 use http::StatusCode;
-use maud::{Markup, html};
-use okno_client::v1;
 
 const TERMS: &str = "/privacy/terms";
 const OPERATOR: &str = "/privacy/operator";
@@ -37,11 +27,11 @@ fn kinds(l: Language) -> [(&'static str, &'static str); 4] {
     ]
 }
 
-fn term_of(form: &FormPairs) -> Option<v1::RetentionTerm> {
+fn term_of(form: &Posted) -> Option<v1::RetentionTerm> {
     Some(v1::RetentionTerm {
-        kind: form.get("kind"),
-        scope: form.get("scope"),
-        term: form.get("term"),
+        kind: form.text("kind"),
+        scope: form.text("scope"),
+        term: form.text("term"),
         ..Default::default()
     })
 }
@@ -59,7 +49,7 @@ async fn scopes(signed: &SignedIn) -> PageResult<Vec<(String, String)>> {
     Ok(scopes)
 }
 
-pub(super) async fn show(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let top = if query.has("term") {
         let request = v1::PreviewRetentionTermRequest { read: None, term: term_of(&query) };
@@ -86,8 +76,8 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<FormPairs>) -> Pa
         (top)
         form.panel #change method="get" action=(TERMS) {
             h2 { (l.t("Задать срок", "Set a term")) }
-            (choice("kind", l.t("Что хранится", "What is kept"), &query.get("kind"), kinds(l)))
-            (choice("scope", l.t("Услуга или реестр", "Service or register"), &query.get("scope"), scopes))
+            (choice("kind", l.t("Что хранится", "What is kept"), query.get("kind"), kinds(l)))
+            (choice("scope", l.t("Услуга или реестр", "Service or register"), query.get("scope"), scopes))
             (input(&query, "term", l.t("Срок", "Term"), l.t("5 лет, 18 месяцев, 90 дней или постоянно. Пусто: убрать срок", "5 years, 18 months, 90 days or forever. Empty: remove the term")))
             button { (l.t("Показать, что будет уничтожено", "Show what would be erased")) }
         }
@@ -105,7 +95,9 @@ fn list(l: Language, terms: &[v1::RetentionTerm], first: usize) -> Markup {
     html! {
         @if terms.is_empty() { (empty_message(l.t("Сроки не заданы, поэтому ничего не уничтожается.", "No term is set, so nothing is erased."))) } @else {
             table #terms {
-                thead { tr { th { (l.t("Что хранится", "What is kept")) } th { (l.t("Услуга или реестр", "Service or register")) } th { (l.t("Срок", "Term")) } } }
+                (columns(l, &[
+                    Column::Text("Что хранится", "What is kept"), Column::Text("Услуга или реестр", "Service or register"), Column::Text("Срок", "Term"),
+                ]))
                 tbody { @for one in terms.iter().skip(first).take(PAGE as usize) { tr {
                     th scope="row" { (kind(one)) }
                     td { @if one.scope.is_empty() { (l.t("все", "all")) } @else if one.scope_name.is_empty() { (one.scope) } @else { (clipped(&one.scope_name, names::TITLE_MAX)) } }
@@ -138,17 +130,15 @@ fn preview(l: Language, found: &v1::PreviewRetentionTermResponse, offset: i32) -
     }
 }
 
-pub(super) async fn save(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
-    signed.require_role(RESPONSIBLE)?;
-    let meta = forms::meta(&form.get("request"), 0);
+pub(super) async fn save(signed: SignedIn, form: Posted) -> PageResult<Redirect> {
+    let meta = form.meta();
     signed
         .call(v1::PutRetentionTermRequest { meta, term: term_of(&form), confirmed: form.has("confirm") })
         .await?;
     Ok(Redirect::to(&url_with(TERMS, &[("saved", "1")])))
 }
 
-pub(super) async fn operator(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
-    signed.require_role(RESPONSIBLE)?;
+pub(super) async fn operator(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let l = signed.l;
     let settings = signed.call(v1::GetPrivacyPolicyRequest::default()).await?.settings.unwrap_or_default();
     let text =
@@ -174,14 +164,13 @@ pub(super) async fn operator(signed: SignedIn, Query(query): Query<FormPairs>) -
     Ok(frame(&signed, OPERATOR, "", content))
 }
 
-pub(super) async fn save_operator(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
-    signed.require_role(RESPONSIBLE)?;
+pub(super) async fn save_operator(signed: SignedIn, form: Posted) -> PageResult<Redirect> {
     let l = signed.l;
     let mut settings = v1::PrivacySettings {
-        operator_name: form.get("operator_name"),
-        operator_address: form.get("operator_address"),
-        operator_inn: form.get("operator_inn"),
-        processor: form.get("processor"),
+        operator_name: form.text("operator_name"),
+        operator_address: form.text("operator_address"),
+        operator_inn: form.text("operator_inn"),
+        processor: form.text("processor"),
         ..Default::default()
     };
     for (kind, _) in requests::kinds(l) {
@@ -191,10 +180,7 @@ pub(super) async fn save_operator(signed: SignedIn, Form(form): Form<FormPairs>)
         };
         settings.request_days.insert(kind.to_owned(), days);
     }
-    let request = v1::PutPrivacySettingsRequest {
-        meta: forms::meta(&form.get("request"), 0),
-        settings: Some(settings),
-    };
+    let request = v1::PutPrivacySettingsRequest { meta: form.meta(), settings: Some(settings) };
     signed.call(request).await.map_err(attach_to_field)?;
     Ok(Redirect::to(&url_with(OPERATOR, &[("saved", "1")])))
 }

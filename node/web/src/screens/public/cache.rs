@@ -5,10 +5,10 @@
 //! reading and whether or not they wait for the response.
 
 use super::{month_name, services::Catalogue};
-use crate::service_search::ServiceIndex;
+use crate::{prelude::*, service_search::ServiceIndex};
 use axum::body::Bytes;
 use jiff::civil::Date;
-use okno_client::{Client, v1};
+use okno_client::Client;
 use sha2::{Digest, Sha256};
 use std::{
     collections::BTreeMap,

@@ -1,8 +1,7 @@
 //! Renders the public data as JSON and GeoJSON. Third-party programs read it, so fields may only be added.
 
 use super::{cache::Part, geo::Point, month_name, services::known_fee};
-use crate::ui::{hours::clock, time};
-use okno_client::v1;
+use crate::{prelude::*, ui::hours::clock};
 use serde_json::{Map, Value, json};
 
 pub fn of(part: Part, all: &v1::GetPublicationResponse) -> Value {

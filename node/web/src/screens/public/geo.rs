@@ -1,6 +1,6 @@
 //! Where offices are (R-I20): their coordinates, distances, and the choice of the nearest ones.
 
-use okno_client::v1;
+use crate::prelude::*;
 
 /// The Earth's mean radius.
 const RADIUS_KM: f64 = 6_371.0;

@@ -16,23 +16,15 @@ mod pages;
 mod services;
 
 use crate::{
-    error::{PageError, PageResult},
-    routing::{get, get_post},
+    prelude::*,
     server::{App, Remote},
     service_search::{SITUATIONS, too_long},
-    ui::{Language, time},
 };
-use axum::{
-    Extension, Form, Router,
-    extract::{ConnectInfo, FromRequestParts, Path, Query},
-    response::{IntoResponse, Response},
-};
+use axum::extract::{ConnectInfo, FromRequestParts};
 use cache::{Cache, Edition, Part, Rendering};
 use http::{HeaderValue, StatusCode, header, request::Parts};
 use jiff::{ToSpan, civil::Date};
 use limit::RateLimiter;
-use maud::Markup;
-use serde::Deserialize;
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -56,17 +48,17 @@ struct Shared {
 }
 
 /// Returns the site's routes. `at_root` also serves the first page at `/`, as the public listener does.
-pub fn routes(at_root: bool) -> Router<Arc<App>> {
-    let root = if at_root { Router::new().route("/", get(home)) } else { Router::new() };
-    root.route("/public", get(home))
-        .route("/public/", get(home))
-        .route(offices::PATH, get_post(office_list, nearby))
-        .route("/public/offices/{code}", get(office))
-        .route(services::PATH, get(service_list))
-        .route("/public/services/{code}", get(service))
-        .route("/public/figures", get(statistics))
-        .route("/public/data/{name}", get(file))
-        .layer(Extension(Arc::<Shared>::default()))
+pub fn routes(at_root: bool) -> Pages {
+    let root = if at_root { Pages::new().route("/", ANYONE, get(home)) } else { Pages::new() };
+    root.route("/public", ANYONE, get(home))
+        .route("/public/", ANYONE, get(home))
+        .route(offices::PATH, ANYONE, get_post(office_list, nearby))
+        .route("/public/offices/{code}", ANYONE, get(office))
+        .route(services::PATH, ANYONE, get(service_list))
+        .route("/public/services/{code}", ANYONE, get(service))
+        .route("/public/figures", ANYONE, get(statistics))
+        .route("/public/data/{name}", ANYONE, get(file))
+        .sharing(Arc::<Shared>::default())
 }
 
 #[derive(Deserialize, Default)]

@@ -5,17 +5,13 @@ use super::{
     pages::{data_link, frame},
 };
 use crate::{
+    prelude::*,
     service_search::icon,
     ui::{
-        Language,
         hours::{self, clock},
-        parts::{empty_message, note},
         site::{Paged, link, telephone},
-        time,
     },
 };
-use maud::{Markup, html};
-use okno_client::v1;
 
 pub const PATH: &str = "/public/offices";
 /// The number of offices on one page, and among the nearest.

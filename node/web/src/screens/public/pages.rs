@@ -5,16 +5,11 @@ use super::{
     services::{self, Catalogue, Filter},
 };
 use crate::{
+    prelude::*,
     service_search::icon,
-    ui::{
-        Language,
-        parts::choice,
-        site::{self, Paged, language_field, link},
-    },
+    ui::site::{self, Paged, language_field, link},
 };
 use jiff::civil::Date;
-use maud::{Markup, html};
-use okno_client::v1;
 
 /// The numbers of services and offices that the first page names.
 const HOME_SERVICES: usize = 4;

@@ -2,20 +2,19 @@
 
 use super::pages::{data_link, frame, text};
 use crate::{
+    prelude::*,
     screens::rules,
     service_search::{
         Hit, QUERY_CHARS_MAX, SITUATIONS, ServiceIndex, Situation, icon, inexact, situation_name,
     },
     ui::{
-        Language, counted,
-        parts::note,
+        counted,
         site::{Paged, language_field, link},
     },
 };
-use maud::{Markup, html};
 use okno_client::{
     money,
-    v1::{self, DayKind, DocumentNeed, DocumentPresentation, Route},
+    v1::{DayKind, DocumentNeed, DocumentPresentation, Route},
 };
 
 pub const PATH: &str = "/public/services";

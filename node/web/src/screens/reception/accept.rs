@@ -11,17 +11,12 @@ use super::{
     warnings::Warnings,
 };
 use crate::{
-    error::{PageError, PageResult},
-    forms,
+    prelude::*,
     screens::{complex, notices, scans::case},
-};
-use axum::{
-    Form,
-    response::{IntoResponse, Redirect, Response},
 };
 use okno_application::limits::{LINE_MAX, TEXT_MAX};
 use okno_client::v1::{
-    self, CaseState, Route,
+    CaseState, Route,
     advance_case_request::Step,
     review_application_request::{Refuse, Verdict},
 };
@@ -208,7 +203,7 @@ async fn take_step(
         }
     };
     match taken {
-        Err(error) if error.is("CASE_STEP_IMPOSSIBLE") || error.is("APPLICATION_NOT_WAITING") => {
+        Err(error) if error.is(reason::CASE_STEP_IMPOSSIBLE) || error.is(reason::APPLICATION_NOT_WAITING) => {
             // A concurrent attempt may have taken the step already.
             let still_draft = visits::case(signed, id).await?.state() == CaseState::Draft;
             if still_draft { Err(error) } else { Ok(()) }

@@ -5,29 +5,18 @@
 //! input is lost when the kind changes.
 
 use super::{
-    draft::{Fields, Reception, StepForm},
+    draft::{Reception, StepForm},
     parties,
     people::{self, BASES, KINDS, REPRESENTATIVE},
     reader, service, visits,
 };
-use crate::{
-    error::PageResult,
-    screens::cases::find::Area,
-    ui::{
-        Language,
-        parts::{Field, choice, field},
-    },
-};
-use axum::{Form, extract::Query, response::IntoResponse};
-use maud::{Markup, html};
+use crate::{prelude::*, screens::cases::find::Area};
 use okno_application::{
     countries,
     limits::APPLICANTS_MAX,
     party,
     typed::{DOCUMENT_KINDS, DocumentKind},
 };
-use okno_client::v1;
-use serde::Deserialize;
 use std::collections::BTreeSet;
 
 /// Returns a field's label. That of a representative's document depends on the capacity, `basis`.

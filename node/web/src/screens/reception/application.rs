@@ -6,20 +6,14 @@
 
 use super::{
     batch,
-    draft::{Fields, Reception, StepForm},
+    draft::{Reception, StepForm},
     lookup, people,
     service::{self, Chosen},
     visits,
 };
-use crate::{
-    error::PageResult,
-    ui::{Language, application, parts::note},
-};
-use axum::response::{IntoResponse, Response};
+use crate::{prelude::*, ui::application};
 use http::StatusCode;
-use maud::html;
 use okno_application::{Answers, Form, Problem, from_flat, lines, to_flat, validate};
-use okno_client::v1;
 use serde_json::Value;
 use std::collections::BTreeMap;
 

@@ -1,11 +1,9 @@
 //! Batches: one reception that opens a case for each of several objects. The cases share the parties, the other answers, the
 //! documents and their scans, one receipt and one hand-out.
 
-use super::{draft::Fields, people, visits};
-use crate::{error::PageResult, ui::Language, visit::SignedIn};
-use maud::{Markup, html};
+use super::{people, visits};
+use crate::prelude::*;
 use okno_application::{Answers, FieldType, Form, limits::BATCH_MAX, rules::answer_at, typed};
-use okno_client::v1;
 use serde_json::Value;
 
 /// The draft's field with the further objects, between semicolons.

@@ -1,28 +1,18 @@
 //! Fills a party's fields from the applicant's qualified certificate (R-C20), or from a machine-readable power of attorney.
 
 use super::{
-    draft::{Fields, Reception},
+    draft::Reception,
     parties,
     people::{NAME, REPRESENTATIVE},
 };
 use crate::{
-    error::{PageError, PageResult},
-    forms,
+    prelude::*,
     screens::{
         files::{self, UploadForm},
         signing,
     },
-    ui::{
-        page,
-        parts::{note, request},
-        time,
-    },
 };
-use axum::{extract::Query, response::IntoResponse};
-use maud::{Markup, html};
 use okno_application::typed;
-use okno_client::v1;
-use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
 /// The draft's fields with the text that the applicant must sign, and the second at which it expires.

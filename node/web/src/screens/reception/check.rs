@@ -3,7 +3,7 @@
 
 use super::{
     accept, applicant, application, batch, documents,
-    draft::{Fields, ISSUING_OFFICE, Reception, StepForm},
+    draft::{ISSUING_OFFICE, Reception, StepForm},
     exchange::Exchange,
     fee,
     opening::{self, Contents},
@@ -14,17 +14,12 @@ use super::{
     warnings::{self, Warnings},
 };
 use crate::{
-    error::PageResult,
+    prelude::*,
     screens::{complex, notices, prints, rules},
-    ui::{
-        self, Language,
-        parts::{Field, field},
-    },
+    ui,
 };
-use axum::{Form, response::IntoResponse};
-use maud::{Markup, html};
 use okno_application::{documents::APPLICATION, party};
-use okno_client::v1::{self, Route};
+use okno_client::v1::Route;
 
 /// The form field whose answer prefills the number of a result from the state portal.
 const PORTAL_NUMBER: &str = "order_number";

@@ -2,26 +2,18 @@
 //! starts with the required documents ticked, and others can be added.
 
 use super::{
-    draft::{Fields, Reception, StepForm},
+    draft::{Reception, StepForm},
     fee, parties,
     people::{self, FieldErrors, REPRESENTATIVE},
     scans::{self, Scans},
     service,
 };
-use crate::{
-    error::PageResult,
-    ui::{Language, counted},
-};
-use axum::{
-    Form,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
+use crate::{prelude::*, ui::counted};
 use okno_application::{
     limits::{LINE_MAX, SHEETS_MAX},
     typed::{self, Citation, DocumentKind},
 };
-use okno_client::v1::{self, DocumentForm, DocumentHandling, DocumentNeed, DocumentPresentation};
+use okno_client::v1::{DocumentForm, DocumentHandling, DocumentNeed, DocumentPresentation};
 
 /// The kind of a document that is not in the catalogue. Its name is stored in the note.
 const OTHER: &str = "other";
@@ -311,10 +303,10 @@ fn form(reception: &Reception, service: &v1::Service, scans: &Scans) -> Markup {
             (reception.hidden())
             input type="hidden" name="documents_of" value=(service.code);
             table {
-                thead { tr {
-                    th { (l.t("Принесли", "Brought")) } th { (l.t("Оригинал или копия", "Original or copy")) }
-                    th { (l.t("Листов", "Sheets")) } th { (l.t("Номер, дата", "Number, date")) } th { (l.t("Скан", "Scan")) }
-                } }
+                (columns(l, &[
+                    Column::Text("Принесли", "Brought"), Column::Text("Оригинал или копия", "Original or copy"), Column::Text("Листов", "Sheets"),
+                    Column::Text("Номер, дата", "Number, date"), Column::Text("Скан", "Scan"),
+                ]))
                 tbody {
                     @for row in &rows { (line(reception, scans, row, adding && !row.taken && row.kind.is_none())) }
                 }

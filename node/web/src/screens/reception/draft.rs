@@ -7,94 +7,11 @@
 //! - The draft's `key` names its case, so every attempt to store it, on any node and by any officer, reaches the same case.
 //! - After the acceptance only the case id remains, so a repeated attempt finds its receipt.
 
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    screens::desk,
-    server::App,
-    ui::{Language, parts::request, time},
-    visit::{AuthRejection, SignedIn},
-};
-use axum::{
-    extract::{FromRef, FromRequestParts, Query},
-    response::{IntoResponse, Redirect, Response},
-};
+use crate::{prelude::*, screens::desk, server::App, visit::AuthRejection};
+use axum::extract::{FromRef, FromRequestParts};
 use http::request::Parts;
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use std::{collections::BTreeMap, sync::Arc};
-
-/// Form field values by name. An empty value is equivalent to a missing one.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct Fields(BTreeMap<String, String>);
-
-impl<N: Into<String>, T: Into<String>> FromIterator<(N, T)> for Fields {
-    fn from_iter<I: IntoIterator<Item = (N, T)>>(pairs: I) -> Self {
-        Self(pairs.into_iter().map(|(name, text)| (name.into(), text.into())).collect())
-    }
-}
-
-impl Fields {
-    pub fn get(&self, name: &str) -> &str {
-        self.0.get(name).map_or("", |text| text.trim())
-    }
-
-    pub fn has(&self, name: &str) -> bool {
-        self.0.contains_key(name)
-    }
-
-    pub fn set(&mut self, name: impl Into<String>, text: impl Into<String>) {
-        self.0.insert(name.into(), text.into());
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.0.iter().map(|(name, text)| (name.as_str(), text.as_str()))
-    }
-
-    pub fn retain(&mut self, save: impl Fn(&str, &str) -> bool) {
-        self.0.retain(|name, text| save(name, text));
-    }
-
-    /// Returns the fields whose names start with `prefix`, with the prefix removed.
-    pub fn within(&self, prefix: &str) -> Self {
-        let inner = self.0.iter().filter_map(|(name, text)| Some((name.strip_prefix(prefix)?, text)));
-        Self(inner.map(|(name, text)| (name.to_owned(), text.clone())).collect())
-    }
-
-    /// Returns the fields with `prefix` added to every name.
-    pub fn under(self, prefix: &str) -> Self {
-        Self(self.0.into_iter().map(|(name, text)| (format!("{prefix}{name}"), text)).collect())
-    }
-
-    pub fn merge(&mut self, others: Self) {
-        self.0.extend(others.0);
-        self.0.retain(|_, text| !text.is_empty());
-    }
-
-    pub fn read(text: &[u8]) -> Self {
-        serde_urlencoded::from_bytes(text).unwrap_or_default()
-    }
-
-    fn text(&self) -> Vec<u8> {
-        serde_urlencoded::to_string(self).unwrap_or_default().into_bytes()
-    }
-
-    /// Like [`Self::text`], but escapes only the separators. Russian text then takes a third of the space.
-    pub fn compact(&self) -> Vec<u8> {
-        let escaped =
-            |text: &str| text.replace('%', "%25").replace('&', "%26").replace('=', "%3D").replace('+', "%2B");
-        let pairs: Vec<String> =
-            self.iter().map(|(name, text)| format!("{}={}", escaped(name), escaped(text))).collect();
-        pairs.join("&").into_bytes()
-    }
-}
+use std::sync::Arc;
 
 /// The draft's bookkeeping fields, which a form cannot overwrite.
 const RESERVED: [&str; 15] = [
@@ -199,7 +116,6 @@ pub async fn visitor(signed: &SignedIn) -> PageResult<Option<v1::Ticket>> {
 
 impl Reception {
     pub async fn open(signed: SignedIn, of: String) -> PageResult<Self> {
-        signed.require_role(&["officer", "head"])?;
         let name = match of.is_empty() {
             false => of,
             true => visitor(&signed)
@@ -348,7 +264,7 @@ impl Reception {
         loop {
             self.fields.set("turn", step);
             match self.save_once(base, fields.clone()).await {
-                Err(error) if error.is("DRAFT_CHANGED") => self.load().await?,
+                Err(error) if error.is(reason::DRAFT_CHANGED) => self.load().await?,
                 done => return done,
             }
         }
@@ -361,7 +277,7 @@ impl Reception {
         fields.retain(|name, _| !RESERVED.contains(&name));
         // Strip the control characters that scanners and word processors leave behind. All fields are
         // single-line, since the answers are JSON.
-        fields.0.values_mut().for_each(|text| text.retain(|letter| !letter.is_control()));
+        fields.values_mut().for_each(|text| text.retain(|letter| !letter.is_control()));
         let before = self.stored.clone();
         self.fields.merge(fields);
         if self.fields == before {
@@ -406,7 +322,7 @@ impl Reception {
             }
             let own = self.fields.clone();
             match self.put().await {
-                Err(error) if error.is("DRAFT_CHANGED") => self.load().await?,
+                Err(error) if error.is(reason::DRAFT_CHANGED) => self.load().await?,
                 done => return done,
             }
             if self.base() != base {
@@ -424,7 +340,7 @@ impl Reception {
         let (office, text) = (self.office.code.clone(), fields.compact().into());
         match self.signed.call(v1::PutDraftRequest { meta: None, office, name, text, revision: 0 }).await {
             // An interrupted attempt has made the copy.
-            Err(error) if error.is("DRAFT_CHANGED") => Ok(()),
+            Err(error) if error.is(reason::DRAFT_CHANGED) => Ok(()),
             done => done.map(drop),
         }
     }
@@ -460,7 +376,7 @@ impl Reception {
             self.fields.set("base", &*base);
             self.fields.set("case", case);
             match self.put().await {
-                Err(error) if error.is("DRAFT_CHANGED") => self.load().await?,
+                Err(error) if error.is(reason::DRAFT_CHANGED) => self.load().await?,
                 done => return done,
             }
         }
@@ -490,12 +406,12 @@ mod tests {
     #[test]
     fn fields_come_back_as_they_were_typed() {
         let mut fields = Fields::default();
-        fields.merge(Fields(BTreeMap::from([
+        fields.merge(Fields::from_iter([
             ("last_name".to_owned(), " <img src=x onerror=alert(1)>&a=b".to_owned()),
             ("rep_snils".to_owned(), "=1+1".to_owned()),
             ("answers".to_owned(), r#"{"доля":"50%25"}"#.to_owned()),
             ("inn".to_owned(), String::new()),
-        ])));
+        ]));
         assert_eq!(Fields::read(&fields.text()), fields, "the released pages wrote this form");
         assert_eq!(Fields::read(&fields.compact()), fields);
         assert!(!fields.has("inn"), "an empty field is none");

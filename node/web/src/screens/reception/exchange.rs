@@ -2,20 +2,10 @@
 //!
 //! If no module provides the request, the officer does the work in the state's own program, and records that.
 
-use super::{
-    draft::{Fields, Reception},
-    opening::Contents,
-    service::Chosen,
-};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    ui::Language,
-};
-use axum::response::{IntoResponse, Redirect};
+use super::{draft::Reception, opening::Contents, service::Chosen};
+use crate::prelude::*;
 use http::StatusCode;
-use maud::{Markup, html};
-use okno_client::v1::{self, Route};
+use okno_client::v1::Route;
 
 const DONE_ELSEWHERE: &str = "done_elsewhere";
 /// The draft's field with the digest of the parties and answers that the last request was made from.
@@ -150,7 +140,7 @@ pub async fn send(
         reception.record([(ASKED_FOR, subject(contents))]).await?;
     }
     match sent {
-        Err(error) if error.is("ASK_OPEN") => Ok(reception.redirect("check")),
+        Err(error) if error.is(reason::ASK_OPEN) => Ok(reception.redirect("check")),
         Err(error) if error.status == StatusCode::UNPROCESSABLE_ENTITY => {
             Ok(Redirect::to(&format!("/cases/{case_id}/ask/{}/0", kind.code)).into_response())
         }

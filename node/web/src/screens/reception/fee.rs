@@ -5,26 +5,18 @@
 
 use super::{
     batch,
-    draft::{Fields, Reception, StepForm},
+    draft::{Reception, StepForm},
     opening::{self, Contents},
     people::FieldErrors,
     service,
 };
 use crate::{
-    error::{PageError, PageResult},
-    forms,
+    prelude::*,
     screens::prints,
-    ui::{
-        Language,
-        labels::{roubles, typed_sum},
-        parts::{Field, choice, field},
-        time,
-    },
+    ui::labels::{roubles, typed_sum},
 };
-use axum::{Form, response::IntoResponse};
-use maud::{Markup, html};
 use okno_application::{kopecks, limits::CODE_MAX};
-use okno_client::{money, v1};
+use okno_client::money;
 
 /// The data kind that lists a payer's payments in GIS GMP.
 const PAYMENTS_KIND: &str = "gmp.payments-by-payer";
@@ -309,7 +301,7 @@ pub fn summary(reception: &Reception, fee: &v1::Fee, payment: &Payment) -> Marku
         @if let Some(error) = payment.errors.values().next() {
             p.note role="status" { (l.t("Проверьте оплату. ", "Check the payment. ")) (error) }
         } @else if !payment.reference.is_empty() {
-            p { (l.t("Оплачено: ", "Paid: ")) (roubles(payment.paid)) ", " (payment.reference) @if !payment.checked { " " span.tag.soon { (l.t("не проверено", "not checked")) } } }
+            p { (l.t("Оплачено: ", "Paid: ")) (roubles(payment.paid)) ", " (payment.reference) @if !payment.checked { " " (Tag::Soon.of(l.t("не проверено", "not checked"))) } }
             (offline_note(reception))
         }
         @if payment.errors.is_empty() && (payment.unpaid() > 0 || payment.is_unassessed) {
@@ -476,7 +468,7 @@ pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageR
                 .call(v1::AskKindsRequest { meta, case_id, requests, sequential: false })
                 .await
             {
-                Err(error) if !error.is("ASK_OPEN") => Err(error),
+                Err(error) if !error.is(reason::ASK_OPEN) => Err(error),
                 _ => Ok(reception.redirect("fee")),
             }
         }

@@ -3,14 +3,12 @@
 
 use super::{
     application,
-    draft::{Fields, Reception},
+    draft::Reception,
     opening::{self, Contents},
     people, visits,
 };
-use crate::error::PageResult;
-use axum::response::{IntoResponse, Redirect};
+use crate::prelude::*;
 use okno_application::{Answers, Form};
-use okno_client::v1;
 use serde_json::Value;
 
 /// The first party's fields that a request can fill, each with its name as a source of answers.

@@ -46,47 +46,36 @@ pub mod service;
 pub mod visits;
 mod warnings;
 
-use crate::{
-    error::{PageError, PageResult},
-    routing::{get, get_post, post},
-    server::App,
-    ui::page,
-};
-use axum::{
-    Form, Router,
-    response::{IntoResponse, Redirect, Response},
-};
+use crate::prelude::*;
 use draft::{ISSUING_OFFICE, Reception, StepForm};
 use http::StatusCode;
-use maud::{Markup, html};
-use std::sync::Arc;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/reception", get(begin))
-        .route("/reception/service", get_post(service::show, service::choose))
-        .route("/reception/services", get(service::list))
-        .route("/reception/applicant", get_post(applicant::show, applicant::next))
-        .route("/reception/addresses", post(addresses::suggest))
-        .route("/reception/known", get_post(visits::show, visits::show))
-        .route("/reception/application", get_post(application::show, application::next))
-        .route("/reception/fee", get_post(fee::show, fee::next))
-        .route("/reception/parked", get(parking::list))
-        .route("/reception/park", post(parking::park))
-        .route("/reception/print", post(check::print))
-        .route("/reception/certificate", get(certificate::show))
-        .route("/files/reception/certificate", super::files::upload_route(certificate::read))
-        .route("/reception/issuer", post(reader::issuer))
-        .route("/reception/documents", get_post(documents::show, documents::next))
-        .route("/reception/check", get_post(check::show, accept::accept))
-        .route("/reception/scans", get(scans::show))
-        .route("/files/reception", super::files::upload_route(scans::change))
-        .route("/files/reception/scanner", post(scans::scan))
-        .route("/reception/draft", post(autosave))
-        .route("/reception/issuing-office", post(autosave_issuing_office))
-        .route("/reception/discard", post(discard))
-        .route("/reception/again", post(receipt::again))
-        .route("/cases/{id}/receipt", get(receipt::show))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/reception", CLERKS, get(begin))
+        .route("/reception/service", CLERKS, get_post(service::show, service::choose))
+        .route("/reception/services", CLERKS, get(service::list))
+        .route("/reception/applicant", CLERKS, get_post(applicant::show, applicant::next))
+        .route("/reception/addresses", CLERKS, post(addresses::suggest))
+        .route("/reception/known", CLERKS, get_post(visits::show, visits::show))
+        .route("/reception/application", CLERKS, get_post(application::show, application::next))
+        .route("/reception/fee", CLERKS, get_post(fee::show, fee::next))
+        .route("/reception/parked", CLERKS, get(parking::list))
+        .route("/reception/park", CLERKS, post(parking::park))
+        .route("/reception/print", CLERKS, post(check::print))
+        .route("/reception/certificate", CLERKS, get(certificate::show))
+        .route("/files/reception/certificate", CLERKS, super::files::upload_route(certificate::read))
+        .route("/reception/issuer", CLERKS, post(reader::issuer))
+        .route("/reception/documents", CLERKS, get_post(documents::show, documents::next))
+        .route("/reception/check", CLERKS, get_post(check::show, accept::accept))
+        .route("/reception/scans", CLERKS, get(scans::show))
+        .route("/files/reception", CLERKS, super::files::upload_route(scans::change))
+        .route("/files/reception/scanner", CLERKS, post(scans::scan))
+        .route("/reception/draft", CLERKS, post(autosave))
+        .route("/reception/issuing-office", CLERKS, post(autosave_issuing_office))
+        .route("/reception/discard", CLERKS, post(discard))
+        .route("/reception/again", CLERKS, post(receipt::again))
+        .route("/cases/{id}/receipt", CLERKS, get(receipt::show))
 }
 
 /// The steps in order: the URL segment, and the Russian and English labels.
@@ -129,7 +118,7 @@ async fn autosave(mut reception: Reception, Form(form): Form<StepForm>) -> PageR
             parties::changes(&reception.fields, n, applicant::with_address_parts(&reception, n, form.fields))
         };
         match reception.save_once(&form.base, changes).await {
-            Err(error) if !error.is("DRAFT_CHANGED") => return Err(error),
+            Err(error) if !error.is(reason::DRAFT_CHANGED) => return Err(error),
             _ => {}
         }
     }

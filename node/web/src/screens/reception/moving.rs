@@ -1,18 +1,11 @@
 //! Moves the parties, documents and scans of an annulled case into a reception of the right service. `MoveCase` moves its money.
 
-use super::{
-    documents,
-    draft::{Fields, Reception},
-    parties, people,
-    scans::Scans,
-    service, visits,
-};
+use super::{documents, draft::Reception, parties, people, scans::Scans, service, visits};
 use crate::{
-    error::{PageError, PageResult},
+    prelude::*,
     screens::scans::case::{self, RESULT},
 };
 use okno_application::documents::APPLICATION;
-use okno_client::v1;
 use std::collections::BTreeMap;
 
 /// The draft's field with the id of the annulled case, until a service is chosen.

@@ -5,21 +5,12 @@
 //! repeated, by any officer.
 
 use super::{
-    application, batch, documents,
-    draft::{Fields, Reception},
-    fee, parties, people,
-    scans::Scans,
-    service::Chosen,
+    application, batch, documents, draft::Reception, fee, parties, people, scans::Scans, service::Chosen,
     visits,
 };
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    ui::Language,
-};
-use axum::response::Response;
+use crate::prelude::*;
 use okno_application::Answers;
-use okno_client::v1::{self, CaseState, advance_case_request::Step};
+use okno_client::v1::{CaseState, advance_case_request::Step};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
@@ -151,7 +142,7 @@ pub async fn store(
     // Somebody may have withdrawn the case on its own page. One that was turned away ends the reception instead.
     let withdrawn = match &stored {
         Ok(all) => all.iter().find(|one| one.state() == CaseState::Withdrawn).map(|one| one.case_id.clone()),
-        Err(error) => error.details.get("case").filter(|_| error.is("CASE_STEP_IMPOSSIBLE")).cloned(),
+        Err(error) => error.details.get("case").filter(|_| error.is(reason::CASE_STEP_IMPOSSIBLE)).cloned(),
     };
     if let Some(id) = withdrawn {
         let case = visits::case(&reception.signed, &id).await?;
@@ -166,7 +157,8 @@ pub async fn store(
     withdraw_except(reception, &ids, true).await?;
     let numbers =
         Vec::from_iter(stored[0].document_numbers.iter().take(contents.documents.len()).map(u32::to_string));
-    let is_reused = stored.iter().flat_map(|one| &one.warnings).any(|warning| warning == "PAYMENT_REUSED");
+    let is_reused =
+        stored.iter().flat_map(|one| &one.warnings).any(|warning| warning == reason::PAYMENT_REUSED);
     let reused = contents
         .payment
         .as_ref()
@@ -238,8 +230,10 @@ pub async fn refused(reception: &mut Reception, error: PageError) -> PageResult<
     let (l, (mut invalid, party)) = (reception.l, applicant_errors(reception.l, &reception.fields, &error));
     let step = match party {
         Some(_) => "applicant",
-        None if error.is("EDITION_CHANGED") => "application",
-        None if let Some(id) = error.details.get("case").filter(|_| error.is("CASE_STEP_IMPOSSIBLE")) => {
+        None if error.is(reason::EDITION_CHANGED) => "application",
+        None if let Some(id) =
+            error.details.get("case").filter(|_| error.is(reason::CASE_STEP_IMPOSSIBLE)) =>
+        {
             reception.finish(id).await?;
             let title = l.t("Приём уже закончен", "The reception is over");
             let content = maud::html! {
@@ -267,10 +261,12 @@ pub async fn refused(reception: &mut Reception, error: PageError) -> PageResult<
 /// Converts a refusal's details to errors at the parties' fields, and returns the first party that has one.
 fn applicant_errors(l: Language, draft: &Fields, error: &PageError) -> (Fields, Option<usize>) {
     let (mut invalid, mut first) = (Fields::default(), None);
-    if !["APPLICANT_INVALID", "FIELD_INVALID", "FIELD_TOO_LONG"].contains(&error.reason.as_str()) {
+    if ![reason::APPLICANT_INVALID, reason::FIELD_INVALID, reason::FIELD_TOO_LONG]
+        .contains(&error.reason.as_str())
+    {
         return (invalid, first);
     }
-    let long = error.is("FIELD_TOO_LONG").then(|| l.t("Слишком длинно", "Too long"));
+    let long = error.is(reason::FIELD_TOO_LONG).then(|| l.t("Слишком длинно", "Too long"));
     for (path, detail) in &error.details {
         let number = path.strip_prefix("applicants[").and_then(|rest| rest.split_once(']'));
         let Some(n) = number.and_then(|(number, _)| number.parse::<usize>().ok()) else { continue };

@@ -3,29 +3,15 @@
 //! A parked draft gets a name of its own, so the window's draft is free for the next visitor. Another draft lists those names.
 
 use super::{
-    draft::{self, Fields, Reception, StepForm},
+    draft::{self, Reception, StepForm},
     parties, people, scans, visits,
 };
 use crate::{
-    error::PageResult,
-    forms,
-    screens::{desk, lists::every, names, url_with},
-    ui::{
-        page,
-        parts::{empty_message, note},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Form,
-    extract::Query,
-    response::{IntoResponse, Redirect, Response},
+    prelude::*,
+    screens::{desk, names},
 };
 use futures::{StreamExt, TryStreamExt};
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState, TicketState, VisitOutcome, case_filter};
-use serde::Deserialize;
+use okno_client::v1::{CaseState, TicketState, VisitOutcome, case_filter};
 
 const PREFIX: &str = "parked.";
 /// The name of the draft whose fields are the names of the parked ones.
@@ -73,7 +59,7 @@ async fn enlist(signed: &SignedIn, name: &str) -> PageResult<()> {
             revision,
         };
         match signed.call(put).await {
-            Err(error) if error.is("DRAFT_CHANGED") => {}
+            Err(error) if error.is(reason::DRAFT_CHANGED) => {}
             done => return done.map(drop),
         }
     }
@@ -143,7 +129,6 @@ pub struct ParkedQuery {
 
 /// `GET /reception/parked`: lists the office's parked receptions.
 pub async fn list(signed: SignedIn, Query(query): Query<ParkedQuery>) -> PageResult<Markup> {
-    signed.require_role(&["officer", "head"])?;
     let (l, office) = (signed.l, signed.office()?);
     let by = case_filter::By::Office(case_filter::OfficeFilter {
         office: office.code.clone(),
@@ -172,10 +157,10 @@ pub async fn list(signed: SignedIn, Query(query): Query<ParkedQuery>) -> PageRes
                 input #who type="search" autocomplete="off" autofocus data-narrow="#parked";
             }
             table.cases {
-                thead { tr {
-                    th { (l.t("Заявитель", "Applicant")) } th { (l.t("Услуга", "Service")) } th { (l.t("Талон", "Ticket")) }
-                    th { (l.t("Когда", "When")) }
-                } }
+                (columns(l, &[
+                    Column::Text("Заявитель", "Applicant"), Column::Text("Услуга", "Service"), Column::Text("Талон", "Ticket"),
+                    Column::Text("Когда", "When"),
+                ]))
                 tbody #parked {
                     @for reception in &found {
                         @let people = Vec::from_iter(parties::all(&reception.fields).iter().map(people::name)).join(", ");

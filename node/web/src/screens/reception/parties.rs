@@ -4,14 +4,12 @@
 //! shows one party and always uses the unprefixed names.
 
 use super::{
-    draft::Fields,
     people::{self, FieldErrors},
     service,
 };
-use crate::ui::Language;
+use crate::prelude::*;
 use jiff::civil::Date;
 use okno_application::{documents::PASSPORT, limits::APPLICANTS_MAX, rules};
-use okno_client::v1;
 
 pub fn count(draft: &Fields) -> usize {
     draft.get("parties").parse::<usize>().unwrap_or(1).clamp(1, APPLICANTS_MAX)

@@ -7,8 +7,7 @@ mod messages;
 
 pub use messages::{field_of, refused};
 
-use super::draft::Fields;
-use crate::ui::{Language, time};
+use crate::prelude::*;
 use jiff::{ToSpan, civil::Date};
 use messages::expected;
 use okno_application::{
@@ -18,7 +17,7 @@ use okno_application::{
 };
 use okno_client::{
     fields::Fields as _,
-    v1::{self, ReceiverKind, RepresentationBasis, applicant::Kind},
+    v1::{ReceiverKind, RepresentationBasis, applicant::Kind},
 };
 use std::collections::BTreeMap;
 

@@ -4,25 +4,17 @@
 //! the officer confirms them.
 
 use super::{
-    draft::{Fields, Reception},
+    draft::Reception,
     people::{self, REPRESENTATIVE},
     visits,
 };
-use crate::{
-    error::{PageError, PageResult},
-    screens::cases::find::Area,
-    ui::{Language, parts::note, time},
-    visit::SignedIn,
-};
-use axum::{Form, response::IntoResponse};
+use crate::{prelude::*, screens::cases::find::Area};
 use jiff::ToSpan;
-use maud::{Markup, html};
 use okno_application::{
     countries,
     mrz::{self, Kind},
     typed::{self, PASSPORT_YEARS},
 };
-use okno_client::v1;
 
 /// Returns the name of the office with this code, or an empty text if it is unknown or the cluster is out of reach.
 async fn issuer_name(signed: &SignedIn, code: &str, issued_on: String) -> String {
@@ -38,7 +30,6 @@ async fn issuer_name(signed: &SignedIn, code: &str, issued_on: String) -> String
 
 /// `POST /reception/issuer`: returns the issuer's name for the script to fill in.
 pub async fn issuer(signed: SignedIn, Form(query): Form<Fields>) -> PageResult<Markup> {
-    signed.require_role(&["officer", "head"])?;
     let (field, code) = query.iter().next().unwrap_or_default();
     let name = issuer_name(&signed, code, String::new()).await;
     Ok(

@@ -4,7 +4,7 @@
 
 use super::{documents, draft::Reception, service};
 use crate::{
-    error::{PageError, PageResult},
+    prelude::*,
     screens::{
         files::{self, SCANS, UploadForm},
         scanner::{self, Batch, Placed, patiently},
@@ -13,20 +13,11 @@ use crate::{
             edit::Edit,
             view::{self, Editor},
         },
-        url_with,
     },
-    ui::page,
-};
-use axum::{
-    Form,
-    extract::Query,
-    response::{IntoResponse, Redirect},
 };
 use http::{HeaderMap, StatusCode};
-use maud::{Markup, html};
-use okno_client::v1::{self, Scan};
+use okno_client::v1::Scan;
 use prost::Message;
-use serde::Deserialize;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
@@ -228,8 +219,8 @@ async fn apply(reception: &Reception, row: &str, edit: &Edit, sheets: Option<u32
         tries += 1;
         match reception.signed.call(put).await {
             Ok(_) => return Ok(scans.sheets.get(row).copied().unwrap_or(1)),
-            Err(error) if error.is("DRAFT_CHANGED") && tries < TRIES_MAX => {}
-            Err(error) if error.is("BODY_TOO_LARGE") => {
+            Err(error) if error.is(reason::DRAFT_CHANGED) && tries < TRIES_MAX => {}
+            Err(error) if error.is(reason::BODY_TOO_LARGE) => {
                 let russian =
                     "Столько страниц до приёма не помещается. Добавьте этот документ на странице дела.";
                 return Err(PageError::new(
@@ -284,7 +275,7 @@ async fn add_scanned(began: &Reception, query: &ScanQuery, edit: &Edit, sheets: 
         let changes = documents::with_sheets(&service, &reception.fields, &query.row, total);
         tries += 1;
         match reception.save_once(&query.base, changes).await {
-            Err(error) if error.is("DRAFT_CHANGED") && tries < TRIES_MAX => {}
+            Err(error) if error.is(reason::DRAFT_CHANGED) && tries < TRIES_MAX => {}
             saved => return saved.map(|()| total),
         }
     }
@@ -295,7 +286,7 @@ pub async fn add_power(
     reception: &Reception,
     file: v1::FileRef,
     signature: v1::FileRef,
-) -> PageResult<super::draft::Fields> {
+) -> PageResult<Fields> {
     let scans = Scans::of(reception).await?;
     let mut rows = (0..documents::ADDED_MAX).map(|n| format!("own.{n}."));
     let known = scans
@@ -309,6 +300,5 @@ pub async fn add_power(
         return Ok(Default::default());
     };
     apply(reception, &row, &Edit::Add(vec![file, signature]), None).await?;
-    Ok(super::draft::Fields::from_iter([("name", "Машиночитаемая доверенность"), ("form", "copy")])
-        .under(&row))
+    Ok(Fields::from_iter([("name", "Машиночитаемая доверенность"), ("form", "copy")]).under(&row))
 }

@@ -4,33 +4,22 @@
 
 use super::{
     application,
-    draft::{self, Fields, Reception, StepForm},
+    draft::{self, Reception, StepForm},
     moving, opening, parties, people,
     search::{only_match, search},
 };
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    screens::names::{self, ServiceList, TITLE_MAX},
-    screens::registers::guides,
-    screens::{rules, url_with},
-    service_search::too_long,
-    ui::{
-        Language, counted,
-        parts::{empty_message, note},
-        time,
+    prelude::*,
+    screens::{
+        names::{self, ServiceList, TITLE_MAX},
+        registers::guides,
+        rules,
     },
-    visit::SignedIn,
+    service_search::too_long,
+    ui::counted,
 };
-use axum::{
-    Form,
-    extract::Query,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
 use okno_application::rules::{Requirements, answer_facts};
-use okno_client::v1::{self, DayKind, case_filter::By};
-use serde::Deserialize;
+use okno_client::v1::{DayKind, case_filter::By};
 use std::{borrow::Cow, collections::BTreeMap};
 
 /// The number of services listed before anything is typed.
@@ -295,7 +284,6 @@ const TOPICS_LEVEL: u32 = 10;
 
 /// `GET /reception/services?q=…`: renders the results while the officer types.
 pub async fn list(signed: SignedIn, Query(query): Query<ServiceQuery>) -> PageResult<Markup> {
-    signed.require_role(&["officer", "head"])?;
     let list = names::service_list(&signed.visit).await?;
     Ok(hits(signed.l, &list, &query.q, &search(&list, &signed.office()?.code, &query.q), false))
 }

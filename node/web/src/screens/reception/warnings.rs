@@ -2,19 +2,14 @@
 
 use super::{
     batch,
-    draft::{Fields, Reception},
+    draft::Reception,
     opening::{self, Contents},
     people, visits,
 };
-use crate::{
-    error::PageResult,
-    ui::{Language, labels},
-};
+use crate::prelude::*;
 use jiff::civil::Date;
-use maud::{Markup, html};
 use okno_application::typed::{self, BirthDate, DateFault};
-use okno_client::v1::{self, DocumentNeed};
-
+use okno_client::v1::DocumentNeed;
 use std::collections::BTreeMap;
 
 const ACKNOWLEDGED: &str = "acknowledged";

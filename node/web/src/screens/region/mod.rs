@@ -8,13 +8,13 @@ mod search;
 
 pub use paper::{blocks, chosen, offer, panel, whereabouts};
 
-use crate::screens::directory;
-use crate::{error::PageResult, screens::names::Names, server::App, visit::SignedIn};
-use axum::Router;
-use std::sync::Arc;
+use crate::{
+    prelude::*,
+    screens::{directory, names::Names},
+};
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().merge(paper::routes()).merge(search::routes())
+pub fn routes() -> Pages {
+    Pages::new().merge(paper::routes()).merge(search::routes())
 }
 
 /// Fetches the names of all offices by code.

@@ -2,28 +2,13 @@
 
 use super::{office_choices, office_names, open_office_names, works_in};
 use crate::{
-    error::{PageResult, optional},
-    forms,
-    routing::post,
-    screens::{
-        cases::CASE_ROLES,
-        names::{Names, named},
-    },
-    server::App,
-    ui::{
-        Language,
-        parts::{choice, request},
-    },
-    visit::SignedIn,
+    prelude::*,
+    screens::names::{Names, named},
 };
-use axum::{Form, Router, extract::Path, response::Redirect};
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState, Route};
-use serde::Deserialize;
-use std::sync::Arc;
+use okno_client::v1::{CaseState, Route};
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/issuing-office", post(change))
+pub fn routes() -> Pages {
+    Pages::new().route("/cases/{id}/issuing-office", CLERKS, post(change))
 }
 
 /// The number from which [`forms::meta`] derives the choice's request id. No other call of a reception uses it.
@@ -181,7 +166,6 @@ pub(super) struct ChoiceForm {
 }
 
 pub(super) async fn choose(signed: &SignedIn, id: &str, form: ChoiceForm) -> PageResult<()> {
-    signed.require_role(CASE_ROLES)?;
     let (meta, case_id) = (forms::meta(&form.request, CHOICE_CALL), id.to_owned());
     signed.call(v1::ChooseIssuingOfficeRequest { meta, case_id, office: form.issuing_office }).await.map(drop)
 }

@@ -6,31 +6,17 @@ use super::{
     works_in,
 };
 use crate::{
-    error::PageResult,
-    routing::get_post,
+    prelude::*,
     screens::cases::{
-        CASE_ROLES,
         catalogue::Titles,
         find::{Area, find_in, search_label},
     },
-    server::App,
-    ui::{
-        labels, page,
-        parts::{Field, action_form, field},
-        time,
-    },
-    visit::SignedIn,
 };
-use axum::{Form, Router, extract::Path, response::Redirect};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
-use std::sync::Arc;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/region", get_post(async |signed: SignedIn| results(&signed, "").await, search))
-        .route("/region/cases/{id}", get_post(card, collect_here))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/region", CLERKS, get_post(async |signed: SignedIn| results(&signed, "").await, search))
+        .route("/region/cases/{id}", CLERKS, get_post(card, collect_here))
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -44,7 +30,6 @@ async fn search(signed: SignedIn, Form(form): Form<SearchForm>) -> PageResult<Ma
 }
 
 async fn results(signed: &SignedIn, typed: &str) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let (found, titles, names) =
         tokio::try_join!(find_in(signed, Area::Region, typed), Titles::load(signed), office_names(signed))?;
@@ -58,10 +43,10 @@ async fn results(signed: &SignedIn, typed: &str) -> PageResult<Markup> {
         }
         @if !found.cases.is_empty() {
             table #region-cases.cases {
-                thead { tr {
-                    th { (l.t("Заявитель", "Applicant")) } th { (l.t("Дело", "Case")) } th { (l.t("Услуга", "Service")) }
-                    th { (l.t("Состояние", "State")) } th { (l.t("Где документы", "The paper")) }
-                } }
+                (columns(l, &[
+                    Column::Text("Заявитель", "Applicant"), Column::Text("Дело", "Case"), Column::Text("Услуга", "Service"),
+                    Column::Text("Состояние", "State"), Column::Text("Где документы", "The paper"),
+                ]))
                 tbody { @for case in &found.cases {
                     @let location = paper::location(&case.office, case.location.as_ref());
                     @let is_own = works_in(signed, &case.office) || works_in(signed, &location.holding_office);
@@ -81,7 +66,6 @@ async fn results(signed: &SignedIn, typed: &str) -> PageResult<Markup> {
 }
 
 async fn card(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let (l, own) = (signed.l, &signed.office()?.code);
     let fetch = signed.call(v1::GetRegionCaseRequest { read: None, case_id: id });
     let (found, titles, names) = tokio::try_join!(fetch, Titles::load(&signed), office_names(&signed))?;

@@ -1,29 +1,11 @@
 //! The administrator's pages for defining registers: their columns, who may read them and which services add
 //! entries to them.
 
-use super::{ADMIN_ROLES, FormPairs, attach_to_field, registers, services::Listed};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, get_post},
-    screens::names,
-    server::App,
-    ui::{
-        Language, page,
-        parts::{Field, field, note, request},
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Form, Router,
-    extract::{Path, Query},
-    response::Redirect,
-};
-use maud::{Markup, html};
+use super::{attach_to_field, registers, services::Listed};
+use crate::{prelude::*, screens::names};
 use okno_application::limits::COLUMNS_MAX;
-use okno_client::v1::{self, ColumnKind, ColumnSource};
+use okno_client::v1::{ColumnKind, ColumnSource};
 use sha2::{Digest, Sha256};
-use std::sync::Arc;
 
 const PATH: &str = "/admin/registers";
 /// The placeholder code in the URL of a new register. No real code starts with a hyphen.
@@ -50,12 +32,11 @@ const KINDS: [(ColumnKind, &str, &str); 3] = [
     (ColumnKind::Number, "число", "number"),
 ];
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route(PATH, get_post(all, save)).route("/admin/registers/{code}", get(one))
+pub fn routes() -> Pages {
+    Pages::new().route(PATH, ADMINS, get_post(all, save)).route("/admin/registers/{code}", ADMINS, get(one))
 }
 
-async fn all(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
-    signed.require_role(ADMIN_ROLES)?;
+async fn all(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let l = signed.l;
     let found = signed.call(v1::ListRegistersRequest::default()).await?.registers;
     let title = l.t("Реестры результатов", "Registers of results");
@@ -67,12 +48,7 @@ async fn all(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Mar
     Ok(page::full(&signed, title, content))
 }
 
-async fn one(
-    signed: SignedIn,
-    Path(code): Path<String>,
-    Query(query): Query<FormPairs>,
-) -> PageResult<Markup> {
-    signed.require_role(ADMIN_ROLES)?;
+async fn one(signed: SignedIn, Path(code): Path<String>, Query(query): Query<Posted>) -> PageResult<Markup> {
     let l = signed.l;
     let found = signed.call(v1::ListRegistersRequest::default()).await?.registers;
     let register = match found.into_iter().find(|register| register.code == code) {
@@ -82,7 +58,7 @@ async fn one(
     };
     let services = names::service_titles(&signed.visit).await?;
     let listed =
-        Listed::find(&signed.visit, query.get("find"), |code| register.services.contains(code)).await?;
+        Listed::find(&signed.visit, query.text("find"), |code| register.services.contains(code)).await?;
     let advice =
         l.t("Сохраните изменения, прежде чем искать другие", "Save your changes before you look for others");
     let title =
@@ -164,19 +140,18 @@ fn column(l: Language, place: usize, column: &v1::RegisterColumn) -> Markup {
     }
 }
 
-async fn save(signed: SignedIn, Form(sent): Form<FormPairs>) -> PageResult<Redirect> {
-    signed.require_role(ADMIN_ROLES)?;
+async fn save(signed: SignedIn, sent: Posted) -> PageResult<Redirect> {
     let l = signed.l;
-    let (form, revision) = (sent.get("request"), sent.number::<u64>("revision"));
+    let (form, revision) = (sent.text("request"), sent.number::<u64>("revision"));
     let column = |place: usize| {
         let name = |field: &str| format!("column.{place}.{field}");
-        let (code, source) = (sent.get(&name("code")), sent.number(&name("source")));
+        let (code, source) = (sent.text(&name("code")), sent.number(&name("source")));
         // Derive the code from the revision, so that a new column never reuses the code of a removed one
         // whose values entries still hold.
         let fresh = || format!("c{}", hex::encode(&Sha256::digest(format!("{revision} {place}"))[..4]));
         v1::RegisterColumn {
             code: if code.is_empty() { fresh() } else { code },
-            name: sent.get(&name("name")),
+            name: sent.text(&name("name")),
             // A column filled from a case takes its kind from the source.
             kind: if source == 0 { sent.number(&name("kind")) } else { 0 },
             source,
@@ -186,7 +161,7 @@ async fn save(signed: SignedIn, Form(sent): Form<FormPairs>) -> PageResult<Redir
     };
     let register = v1::Register {
         code: sent.get("code").trim().to_owned(),
-        name: sent.get("name"),
+        name: sent.text("name"),
         public: sent.has("public"),
         closed: sent.has("closed"),
         columns: (0..COLUMNS_MAX).map(column).filter(|column| !column.name.trim().is_empty()).collect(),

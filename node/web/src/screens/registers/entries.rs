@@ -1,40 +1,25 @@
 //! The officer's register pages: searching entries, adding one manually, correcting it and striking it out.
 
-use super::{CASE_ROLES, FormPairs, ListQuery, attach_to_field, display_value, listing, public, registers};
-use crate::{
-    error::PageResult,
-    forms,
-    routing::{get, get_post, post},
-    screens::names,
-    server::App,
-    ui::{
-        Language, page,
-        parts::{Field, field, note, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{Form, Router, extract::Path, response::Redirect};
-use maud::{Markup, html};
-use okno_client::v1::{self, ColumnKind};
-use std::{collections::BTreeMap, sync::Arc};
+use super::{ListQuery, attach_to_field, display_value, listing, public, registers};
+use crate::{prelude::*, screens::names};
+use okno_client::v1::ColumnKind;
+use std::collections::BTreeMap;
 
 /// The prefix that precedes a column's code in the name of its form field.
 const VALUE_PREFIX: &str = "values.";
 
 type Values = BTreeMap<String, String>;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/registers", get(all))
-        .route("/registers/{code}", get_post(one, add))
-        .route("/registers/{code}/find", get_post(one, one))
-        .route("/registers/{code}/{number}", get_post(entry, correct))
-        .route("/registers/{code}/{number}/strike", post(strike))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/registers", CLERKS, get(all))
+        .route("/registers/{code}", CLERKS, get_post(one, add))
+        .route("/registers/{code}/find", CLERKS, get_post(one, one))
+        .route("/registers/{code}/{number}", CLERKS, get_post(entry, correct))
+        .route("/registers/{code}/{number}/strike", CLERKS, post(strike))
 }
 
 async fn all(signed: SignedIn) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let found = signed.call(v1::ListRegistersRequest::default()).await?.registers;
     let title = l.t("Реестры результатов", "Registers of results");
@@ -60,7 +45,7 @@ fn fields(l: Language, register: &v1::Register, values: &Values) -> Markup {
     }
 }
 
-fn values(form: &FormPairs) -> Values {
+fn values(form: &Posted) -> Values {
     form.0
         .iter()
         .filter_map(|(name, text)| Some((name.strip_prefix(VALUE_PREFIX)?.to_owned(), text.clone())))
@@ -68,7 +53,6 @@ fn values(form: &FormPairs) -> Values {
 }
 
 async fn one(signed: SignedIn, Path(code): Path<String>, Form(query): Form<ListQuery>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let search = query.q.clone();
     let list = v1::ListRegisterEntriesRequest {
@@ -109,14 +93,9 @@ fn redirect_to(code: &str, number: u64) -> Redirect {
     })
 }
 
-async fn add(
-    signed: SignedIn,
-    Path(code): Path<String>,
-    Form(form): Form<FormPairs>,
-) -> PageResult<Redirect> {
-    signed.require_role(CASE_ROLES)?;
+async fn add(signed: SignedIn, Path(code): Path<String>, form: Posted) -> PageResult<Redirect> {
     let add = v1::AddRegisterEntryRequest {
-        meta: forms::meta(&form.get("request"), 0),
+        meta: form.meta(),
         register: code.clone(),
         office: signed.office()?.code.clone(),
         values: values(&form),
@@ -125,7 +104,6 @@ async fn add(
 }
 
 async fn entry(signed: SignedIn, Path((code, number)): Path<(String, u64)>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, signed.office()?);
     let found = signed.call(v1::GetRegisterEntryRequest { read: None, register: code, number }).await?;
     let (register, entry) = (found.register.unwrap_or_default(), found.entry.unwrap_or_default());
@@ -213,15 +191,14 @@ fn changes(
 async fn correct(
     signed: SignedIn,
     Path((code, number)): Path<(String, u64)>,
-    Form(form): Form<FormPairs>,
+    form: Posted,
 ) -> PageResult<Redirect> {
-    signed.require_role(CASE_ROLES)?;
     let correct = v1::CorrectRegisterEntryRequest {
-        meta: forms::meta(&form.get("request"), 0),
+        meta: form.meta(),
         register: code.clone(),
         number,
         values: values(&form),
-        reason: form.get("reason"),
+        reason: form.text("reason"),
         revision: form.number("revision"),
     };
     signed.call(correct).await.map_err(attach_to_field)?;
@@ -231,10 +208,9 @@ async fn correct(
 async fn strike(
     signed: SignedIn,
     Path((code, number)): Path<(String, u64)>,
-    Form(form): Form<FormPairs>,
+    form: Posted,
 ) -> PageResult<Redirect> {
-    signed.require_role(CASE_ROLES)?;
-    let (meta, reason) = (forms::meta(&form.get("request"), 0), form.get("reason"));
+    let (meta, reason) = (form.meta(), form.text("reason"));
     signed
         .call(v1::StrikeRegisterEntryRequest { meta, register: code.clone(), number, reason })
         .await

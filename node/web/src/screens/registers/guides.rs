@@ -1,33 +1,19 @@
 //! Guides to services: a panel beside the officer's work, a searchable page, and an editor for
 //! administrators.
 
-use super::{ADMIN_ROLES, FormPairs, attach_to_field, next_page_link, search, services::Listed};
-use crate::{
-    error::PageResult,
-    forms,
-    routing::{get, get_post},
-    screens::{names, url_with},
-    server::App,
-    ui::{
-        Language, page,
-        parts::{empty_message, note, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{Form, Router, extract::Query, response::Redirect};
-use maud::{Markup, html};
-use okno_client::v1::{self, ArticleKind};
-use std::{collections::BTreeMap, sync::Arc};
+use super::{attach_to_field, next_page_link, search, services::Listed};
+use crate::{prelude::*, screens::names};
+use okno_client::v1::ArticleKind;
+use std::collections::BTreeMap;
 
 const EDIT: &str = "/admin/guides/text";
 const EXAMPLE: &str = "# Схема: Как идёт услуга\nПриём, передача в орган, выдача.\n\n# Проверить: При приёме\n- Паспорт действителен\n- Заявление подписано\n\n# Вопрос: Сколько ждать?\nДевять рабочих дней.\n\n# Заявителю: Нужна ли запись?\nЭто видно на сайте и в терминале.";
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/guides", get(browse))
-        .route("/admin/guides", get(all))
-        .route(EDIT, get_post(edit, save))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/guides", &[Role::Officer, Role::Head, Role::CallOperator], get(browse))
+        .route("/admin/guides", ADMINS, get(all))
+        .route(EDIT, ADMINS, get_post(edit, save))
 }
 
 async fn guide(signed: &SignedIn, service: &str) -> PageResult<v1::Guide> {
@@ -107,14 +93,13 @@ fn name<'a>(l: Language, services: &'a names::Names, service: &'a str) -> &'a st
     }
 }
 
-async fn browse(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
-    signed.require_role(&["officer", "head", "call-operator"])?;
-    let (l, search_text, service) = (signed.l, query.get("q"), query.get("service"));
+async fn browse(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+    let (l, search_text, service) = (signed.l, query.text("q"), query.text("service"));
     let services = names::service_titles(&signed.visit).await?;
     let (mut found, next) = if service.is_empty() {
         let list = v1::ListGuidesRequest {
             search: search_text.clone(),
-            page_token: query.get("page"),
+            page_token: query.text("page"),
             ..Default::default()
         };
         let found = signed.call(list).await?;
@@ -139,8 +124,7 @@ async fn browse(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<
     Ok(page::full(&signed, title, content))
 }
 
-async fn all(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
-    signed.require_role(ADMIN_ROLES)?;
+async fn all(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let l = signed.l;
     let services = names::service_titles(&signed.visit).await?;
     let (mut written, mut page_token) = (BTreeMap::new(), String::new());
@@ -155,14 +139,14 @@ async fn all(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Mar
             break;
         }
     }
-    let listed = Listed::find(&signed.visit, query.get("find"), |code| written.contains_key(code)).await?;
+    let listed = Listed::find(&signed.visit, query.text("find"), |code| written.contains_key(code)).await?;
     let title = l.t("Подсказки", "Guides");
     let content = html! {
         h1 { (title) }
         p.subject { (l.t("Технологические схемы, списки проверки и ответы на вопросы. Их читают сотрудники, порталы и центр телефонного обслуживания.", "Technological schemes, checklists and answers. Officers, portals and the call centre read them.")) }
         (listed.search(l, "/admin/guides", ""))
         table #guides {
-            thead { tr { th { (l.t("Услуга", "Service")) } th.number { (l.t("Разделов", "Articles")) } th { (l.t("Изменено", "Changed")) } } }
+            (columns(l, &[Column::Text("Услуга", "Service"), Column::Number("Разделов", "Articles"), Column::Text("Изменено", "Changed")]))
             tbody { @for service in [""].into_iter().chain(listed.codes.iter().map(String::as_str)) { tr {
                 @let (count, changed) = written.get(service).copied().unwrap_or_default();
                 th scope="row" { a href=(url_with(EDIT, &[("service", service)])) { (name(l, &services, service)) } }
@@ -174,11 +158,10 @@ async fn all(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Mar
     Ok(page::full(&signed, title, content))
 }
 
-async fn edit(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
-    signed.require_role(ADMIN_ROLES)?;
+async fn edit(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let l = signed.l;
     let (guide, services) =
-        (guide(&signed, &query.get("service")).await?, names::service_titles(&signed.visit).await?);
+        (guide(&signed, query.get("service")).await?, names::service_titles(&signed.visit).await?);
     let title = name(l, &services, &guide.service);
     let content = html! {
         h1 { (title) }
@@ -207,14 +190,13 @@ async fn edit(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Ma
     Ok(page::full(&signed, title, content))
 }
 
-async fn save(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
-    signed.require_role(ADMIN_ROLES)?;
+async fn save(signed: SignedIn, form: Posted) -> PageResult<Redirect> {
     let put = v1::PutGuideRequest {
-        meta: forms::meta(&form.get("request"), 0),
-        service: form.get("service"),
-        text: form.get("text"),
+        meta: form.meta(),
+        service: form.text("service"),
+        text: form.text("text"),
         revision: Some(form.number("revision")),
     };
     signed.call(put).await.map_err(attach_to_field)?;
-    Ok(Redirect::to(&url_with(EDIT, &[("service", &form.get("service")), ("saved", "1")])))
+    Ok(Redirect::to(&url_with(EDIT, &[("service", form.get("service")), ("saved", "1")])))
 }

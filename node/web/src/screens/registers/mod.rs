@@ -8,23 +8,11 @@ pub mod public;
 pub mod requests;
 mod services;
 
-use crate::{
-    error::PageError,
-    screens::url_with,
-    server::App,
-    ui::{Language, parts::empty_message, time},
-};
-use axum::Router;
-use maud::{Markup, html};
-use okno_client::v1::{self, ColumnKind};
-use serde::Deserialize;
-use std::sync::Arc;
+use crate::prelude::*;
+use okno_client::v1::ColumnKind;
 
-pub(super) const CASE_ROLES: &[&str] = &["officer", "head"];
-const ADMIN_ROLES: &[&str] = &["administrator"];
-
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
+pub fn routes() -> Pages {
+    Pages::new()
         .merge(define::routes())
         .merge(entries::routes())
         .merge(guides::routes())
@@ -41,32 +29,9 @@ struct ListQuery {
     page: String,
 }
 
-/// The names and values of a form whose fields are not known in advance, in form order.
-#[derive(Debug, Deserialize)]
-#[serde(transparent)]
-pub(super) struct FormPairs(Vec<(String, String)>);
-
-impl FormPairs {
-    pub(super) fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
-        self.0.iter().filter(move |(own, _)| own == name).map(|(_, value)| value.as_str())
-    }
-
-    pub(super) fn get(&self, name: &str) -> String {
-        self.all(name).next().unwrap_or_default().to_owned()
-    }
-
-    pub(super) fn has(&self, name: &str) -> bool {
-        self.all(name).next().is_some()
-    }
-
-    pub(super) fn number<T: std::str::FromStr + Default>(&self, name: &str) -> T {
-        self.get(name).parse().unwrap_or_default()
-    }
-}
-
 /// Attaches a validation refusal to the field that it names. These forms use the same field names as the API.
 pub(super) fn attach_to_field(mut error: PageError) -> PageError {
-    if error.is("FIELD_INVALID") || error.is("FIELD_TOO_LONG") {
+    if error.is(reason::FIELD_INVALID) || error.is(reason::FIELD_TOO_LONG) {
         let field = error.details.keys().next().cloned().unwrap_or_default();
         let text = std::mem::take(&mut error.text);
         let text = text.strip_prefix(&format!("{field}: ")).unwrap_or(&text);
@@ -133,7 +98,7 @@ fn listing(
                     th scope="row" {
                         @if linked { a href=(format!("{path}/{}", entry.number)) { span.unseen { (l.t("Запись ", "Entry ")) } (entry.number) } }
                         @else { (entry.number) }
-                        @if entry.struck { " " span.tag.late { (l.t("исключена", "struck out")) } }
+                        @if entry.struck { " " (Tag::Late.of(l.t("исключена", "struck out"))) }
                     }
                     @for column in &register.columns { td { (display_value(l, column, entry.values.get(&column.code))) } }
                 } } }
@@ -155,11 +120,11 @@ fn registers(l: Language, path: &str, registers: &[v1::Register]) -> Markup {
     html! {
         @if registers.is_empty() { (empty_message(l.t("Реестров пока нет.", "There are no registers yet."))) } @else {
             table #registers {
-                thead { tr { th { (l.t("Реестр", "Register")) } th { (l.t("Кому открыт", "Open to")) } th.number { (l.t("Записей", "Entries")) } } }
+                (columns(l, &[Column::Text("Реестр", "Register"), Column::Text("Кому открыт", "Open to"), Column::Number("Записей", "Entries")]))
                 tbody { @for one in registers { tr {
                     th scope="row" {
                         a href=(format!("{path}/{}", one.code)) { (one.name) }
-                        @if one.closed { " " span.tag { (l.t("закрыт", "closed")) } }
+                        @if one.closed { " " (Tag::Plain.of(l.t("закрыт", "closed"))) }
                     }
                     td { (if one.public { l.t("всем", "everybody") } else { l.t("сотрудникам", "staff") }) }
                     td.number { (one.entries) }

@@ -1,25 +1,16 @@
 //! The pages of public registers, which anyone can read without signing in.
 
 use super::{ListQuery, listing, registers};
-use crate::{
-    error::{PageError, PageResult},
-    routing::{get, get_post},
-    server::App,
-    ui::{Language, site},
-    visit::Visit,
-};
-use axum::{Form, Router, extract::Path};
-use maud::{Markup, html};
-use okno_client::v1;
-use std::sync::Arc;
+use crate::{prelude::*, ui::site};
 
 pub const PATH: &str = "/open";
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route(PATH, get(all))
-        .route("/open/{code}", get(one))
-        .route("/open/{code}/find", get_post(one, one))
+pub fn routes() -> Pages {
+    Pages::new().route(PATH, ANYONE, get(all)).route("/open/{code}", ANYONE, get(one)).route(
+        "/open/{code}/find",
+        ANYONE,
+        get_post(one, one),
+    )
 }
 
 /// Returns options for reading from the node's local store, so that anonymous requests put no load on the
@@ -49,8 +40,8 @@ async fn one(visit: Visit, Path(code): Path<String>, Form(query): Form<ListQuery
         page_token: query.page,
     };
     let found = visit.call(request).await;
-    let found =
-        found.map_err(|error| if error.is("REGISTER_UNKNOWN") { PageError::not_found(l) } else { error })?;
+    let found = found
+        .map_err(|error| if error.is(reason::REGISTER_UNKNOWN) { PageError::not_found(l) } else { error })?;
     let register = found.register.unwrap_or_default();
     let path = format!("{PATH}/{}", register.code);
     let content = html! {

@@ -1,24 +1,9 @@
 //! Interagency requests and answers exchanged by letter or phone: the list of unanswered requests, and the
 //! delivery details on a case's page.
 
-use super::{CASE_ROLES, ListQuery, next_page_link};
-use crate::{
-    error::{PageError, PageResult},
-    routing::get,
-    screens::names,
-    server::App,
-    ui::{
-        Language, labels, page,
-        parts::{Field, empty_message, field},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{Router, extract::Query};
-use maud::{Markup, html};
-use okno_client::v1::{self, RequestMeans, advance_case_request::Step};
-use serde::Deserialize;
-use std::sync::Arc;
+use super::{ListQuery, next_page_link};
+use crate::{prelude::*, screens::names};
+use okno_client::v1::{RequestMeans, advance_case_request::Step};
 
 const MEANS: [(RequestMeans, &str, &str); 5] = [
     (RequestMeans::Letter, "письмом", "by letter"),
@@ -28,8 +13,8 @@ const MEANS: [(RequestMeans, &str, &str); 5] = [
     (RequestMeans::Fax, "по факсу", "by fax"),
 ];
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/requests", get(waiting))
+pub fn routes() -> Pages {
+    Pages::new().route("/requests", CLERKS, get(waiting))
 }
 
 /// The delivery details submitted by [`fields`]: how a request was sent or its answer arrived.
@@ -119,7 +104,6 @@ pub fn describe_delivery(l: Language, way: Option<&v1::RequestWay>, answer: bool
 }
 
 async fn waiting(signed: SignedIn, Query(query): Query<ListQuery>) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, signed.office()?);
     let list = v1::ListWaitingRequestsRequest {
         read: None,
@@ -137,7 +121,10 @@ async fn waiting(signed: SignedIn, Query(query): Query<ListQuery>) -> PageResult
         @if signed.has_editions() { p { a href="/requests/internal" { (l.t("Внутренние запросы", "Internal requests")) } } }
         @if waiting.is_empty() { (empty_message(l.t("Таких запросов нет.", "There are none."))) } @else {
             table #waiting {
-                thead { tr { th { (l.t("Дело", "Case")) } th { (l.t("Куда", "To")) } th { (l.t("О чём", "About")) } th { (l.t("Отправлен", "Sent")) } th { (l.t("Ждём до", "Expected by")) } } }
+                (columns(l, &[
+                    Column::Text("Дело", "Case"), Column::Text("Куда", "To"), Column::Text("О чём", "About"),
+                    Column::Text("Отправлен", "Sent"), Column::Text("Ждём до", "Expected by"),
+                ]))
                 tbody { @for one in &waiting { @if let Some(asked) = &one.request { tr {
                     th scope="row" {
                         a href=(format!("/cases/{}", one.case_id)) { span.unseen { (l.t("Дело ", "Case ")) } (labels::number(&one.case_number)) }
@@ -147,7 +134,7 @@ async fn waiting(signed: SignedIn, Query(query): Query<ListQuery>) -> PageResult
                     td { (asked.subject) }
                     td { (describe_delivery(l, asked.sent_by.as_ref(), false, &time::date(asked.sent_at.as_ref(), office.utc_offset_minutes))) }
                     td { @if let Some(expected) = &one.expected {
-                        (time::day(&expected.date)) @if expected.passed { " " span.tag.late { (l.t("срок прошёл", "overdue")) } }
+                        (time::day(&expected.date)) @if expected.passed { " " (Tag::Late.of(l.t("срок прошёл", "overdue"))) }
                     } }
                 } } } }
             }

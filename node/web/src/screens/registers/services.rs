@@ -1,15 +1,6 @@
 //! Bounds the list of services on the pages of registers and guides. A search reaches the others.
 
-use crate::{
-    error::PageResult,
-    screens::names,
-    ui::{
-        Language,
-        parts::{Field, field},
-    },
-    visit::Visit,
-};
-use maud::{Markup, html};
+use crate::{prelude::*, screens::names};
 
 const SERVICES_MAX: usize = 40;
 

@@ -2,25 +2,10 @@
 
 use super::{FragmentQuery, advice, hidden, is_awaited, money, tag};
 use crate::{
-    error::{PageError, PageResult},
-    screens::{
-        cases::{self, CASE_ROLES},
-        files, url_with,
-    },
-    ui::{
-        Language, labels, page,
-        parts::{action_form, note},
-        time,
-    },
-    visit::{SignedIn, Visit},
-};
-use axum::{
-    extract::{Path, Query},
-    response::IntoResponse,
+    prelude::*,
+    screens::{cases, files},
 };
 use http::header;
-use maud::{Markup, html};
-use okno_client::v1;
 
 fn answer_request(id: &str, number: u32, query: &FragmentQuery) -> v1::GetAnswerRequest {
     v1::GetAnswerRequest { case_id: id.to_owned(), number, letter: query.letter, read: None }
@@ -31,7 +16,6 @@ pub(super) async fn show(
     Path((id, number)): Path<(String, u32)>,
     Query(query): Query<FragmentQuery>,
 ) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let (case, response) =
         tokio::try_join!(cases::case(&signed, &id), signed.call(answer_request(&id, number, &query)))?;
@@ -165,7 +149,6 @@ pub(super) async fn file(
     Path((id, number, place)): Path<(String, u32, usize)>,
     Query(query): Query<FragmentQuery>,
 ) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let files = signed.call(answer_request(&id, number, &query)).await?.files;
     let file = files.into_iter().nth(place).ok_or_else(|| PageError::not_found(signed.l))?;
     let name: String = format!("{number}-{}", file.name).bytes().map(|byte| format!("%{byte:02X}")).collect();

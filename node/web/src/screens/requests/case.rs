@@ -2,14 +2,7 @@
 //! what else can be requested.
 
 use super::{FragmentQuery, advice, tag};
-use crate::{
-    error::PageResult,
-    ui::{Language, parts::request, time},
-    visit::{SignedIn, Visit},
-};
-use axum::extract::{Path, Query};
-use maud::{Markup, html};
-use okno_client::v1;
+use crate::prelude::*;
 
 /// The requests that a case can send and has sent.
 #[derive(Debug, Default)]
@@ -148,7 +141,7 @@ fn filled(proposal: &v1::RequestProposal, kind: &v1::DataKind) -> String {
 fn list(l: Language, id: &str, made: &[v1::KindExchange], offset: i32, offline_ms: Option<i64>) -> Markup {
     html! { @if !made.is_empty() {
         table {
-            thead { tr { th { "№" } th { (l.t("Запрос", "Request")) } th { (l.t("Ответ", "Answer")) } } }
+            (columns(l, &[Column::Text("№", "№"), Column::Text("Запрос", "Request"), Column::Text("Ответ", "Answer")]))
             tbody { @for one in made {
                 @let (row, more) = if one.letter { ("letter", "?letter=true") } else { ("ask", "") };
                 tr id=(format!("{row}-{}", one.number)) {

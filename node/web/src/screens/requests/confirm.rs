@@ -5,15 +5,7 @@
 //! click never sends a request.
 
 use super::hidden;
-use crate::{
-    error::{PageError, PageResult},
-    screens::cases,
-    ui::{page, parts::request},
-    visit::SignedIn,
-};
-use axum::response::IntoResponse;
-use maud::{Markup, html};
-use okno_client::v1;
+use crate::{prelude::*, screens::cases};
 
 /// The field that the confirming button adds to the form. Nothing is sent without it.
 pub(super) const CONFIRMED: &str = "confirmed";

@@ -2,23 +2,7 @@
 //! case and validated while the officer types.
 
 use super::confirm::{self, CONFIRMED, EDIT, Pending};
-use crate::{
-    error::{PageError, PageResult},
-    screens::cases::CASE_ROLES,
-    ui::{
-        Language, page,
-        parts::{Field, choice, field, note, request},
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Form,
-    extract::{Path, Query},
-    response::IntoResponse,
-};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
+use crate::prelude::*;
 use std::collections::BTreeMap;
 
 /// The prefix of a data kind's field names, which separates them from the form's own fields.
@@ -39,7 +23,6 @@ pub(super) async fn show(
     Path((id, code, applicant)): RequestPath,
     Query(Like { like }): Query<Like>,
 ) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     render(&signed, &id, v1::KindRequest { kind: code, applicant, ..Default::default() }, like).await
 }
 
@@ -172,7 +155,6 @@ pub(super) async fn check(
     Path((id, kind, applicant)): RequestPath,
     Form(fields): Form<BTreeMap<String, String>>,
 ) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let request = typed(kind, applicant, &fields);
     let Some((name, _)) = request.values.iter().find(|(_, value)| !value.trim().is_empty()) else {
         return Ok(html! {});
@@ -188,7 +170,6 @@ pub(super) async fn send(
     Path((id, kind, applicant)): RequestPath,
     Form(fields): Form<BTreeMap<String, String>>,
 ) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let request = typed(kind, applicant, &fields);
     if fields.contains_key(EDIT) {
         return Ok(render(&signed, &id, request, 0).await?.into_response());

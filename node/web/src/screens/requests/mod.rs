@@ -18,40 +18,23 @@ mod signed;
 
 pub use case::{Requests, load, section};
 
-use super::cases::CASE_ROLES;
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, get_post, post},
-    server::App,
-    ui::{Language, time},
-    visit::SignedIn,
-};
-use axum::{
-    Form, Router,
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
+use crate::prelude::*;
 use confirm::{CONFIRMED, Pending};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
-use std::sync::Arc;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/cases/{id}/asks", get_post(case::follow, send_needed))
-        .route("/cases/{id}/asks/again", post(again))
-        .route("/cases/{id}/asks/give-up", post(give_up))
-        .route("/cases/{id}/asks/restart", post(restart::post))
-        .route("/cases/{id}/ask/{kind}/{applicant}", get_post(form::show, form::send))
-        .route("/cases/{id}/ask/{kind}/{applicant}/check", get_post(form::check, form::check))
-        .route("/files/asks/{id}/{kind}/{applicant}", super::files::upload_route(signed::send))
-        .route("/cases/{id}/answers/{number}", get(answer::show))
-        .route("/cases/{id}/answers/{number}/part", get(answer::follow))
-        .route("/cases/{id}/answers/{number}/files/{place}", get(answer::file))
-        .route("/cases/{id}/answers/{number}/sign", post(official::send))
-        .route("/cases/{id}/answers/{number}/payment", post(money::print))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/cases/{id}/asks", CLERKS, get_post(case::follow, send_needed))
+        .route("/cases/{id}/asks/again", CLERKS, post(again))
+        .route("/cases/{id}/asks/give-up", CLERKS, post(give_up))
+        .route("/cases/{id}/asks/restart", CLERKS, post(restart::post))
+        .route("/cases/{id}/ask/{kind}/{applicant}", CLERKS, get_post(form::show, form::send))
+        .route("/cases/{id}/ask/{kind}/{applicant}/check", CLERKS, get_post(form::check, form::check))
+        .route("/files/asks/{id}/{kind}/{applicant}", CLERKS, super::files::upload_route(signed::send))
+        .route("/cases/{id}/answers/{number}", CLERKS, get(answer::show))
+        .route("/cases/{id}/answers/{number}/part", CLERKS, get(answer::follow))
+        .route("/cases/{id}/answers/{number}/files/{place}", CLERKS, get(answer::file))
+        .route("/cases/{id}/answers/{number}/sign", CLERKS, post(official::send))
+        .route("/cases/{id}/answers/{number}/payment", CLERKS, post(money::print))
 }
 
 /// The query parameters that a page passes to its self-refreshing fragments.
@@ -88,7 +71,6 @@ async fn send_needed(
     Path(id): Path<String>,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let all = |name: &'static str| {
         fields.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.as_str())
     };
@@ -130,7 +112,6 @@ async fn again(
     Path(id): Path<String>,
     Form(earlier): Form<EarlierRequestForm>,
 ) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let request =
         v1::KindRequest { again: earlier.number, next_page: earlier.next_page, ..Default::default() };
     // The next page continues a request that was confirmed, and tells the authority nothing new.
@@ -147,7 +128,6 @@ async fn give_up(
     Path(id): Path<String>,
     Form(earlier): Form<EarlierRequestForm>,
 ) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let meta = forms::meta(&earlier.request, 0);
     signed.call(v1::GiveUpAskRequest { meta, case_id: id.clone(), asking: earlier.number }).await?;
     Ok(Redirect::to(&format!("/cases/{id}#asks")).into_response())
@@ -219,7 +199,7 @@ fn advice(l: Language, request: &v1::KindExchange, offline_ms: Option<i64>) -> &
             "Доставить запрос не удалось, и администратор снял его. Повторите запрос или направьте его другим способом.",
             "It could not be delivered, and an administrator gave it up. Send it again, or by another way.",
         ),
-        ("refused", _, "CHANNEL_FULL") => {
+        ("refused", _, reason::CHANNEL_FULL) => {
             l.t("Очередь запросов переполнена. Повторите позже.", "Too many requests wait. Send it again later.")
         }
         ("refused", ..) => l.t(

@@ -2,21 +2,8 @@
 //! and purpose of each (R-I7). It also prints payment documents.
 
 use super::hidden;
-use crate::{
-    error::PageResult,
-    forms,
-    screens::{cases::CASE_ROLES, prints},
-    ui::{Language, parts::action_form, time},
-    visit::SignedIn,
-};
-use axum::{
-    Form,
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::{money::roubles, v1};
-use serde::Deserialize;
+use crate::{prelude::*, screens::prints};
+use okno_client::money::roubles;
 
 /// Renders a label and its value, or nothing if the value is empty.
 fn fact(label: &str, value: &str) -> Markup {
@@ -90,7 +77,7 @@ pub(super) fn payments(l: Language, payments: &[v1::StatePayment]) -> Markup {
         @for one in payments { article.money {
             h3 {
                 (roubles(one.amount)) @if !one.date.is_empty() { (l.t(" от ", " of ")) (time::day(&one.date)) } " "
-                @if one.annulled { span.tag.late { (l.t("платёж аннулирован", "annulled")) } }
+                @if one.annulled { (Tag::Late.of(l.t("платёж аннулирован", "annulled"))) }
             }
             dl {
                 (fact(l.t("Назначение", "Purpose"), &one.purpose))
@@ -114,7 +101,6 @@ pub(super) async fn print(
     Path((id, number)): Path<(String, u32)>,
     Form(form): Form<PaymentForm>,
 ) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let back = format!("/cases/{id}/answers/{number}");
     let request = v1::PrintPaymentDocumentRequest {
         meta: forms::meta(&form.request, 0),

@@ -1,15 +1,7 @@
 //! The official's own XML signature of a request that the authority takes only signed (R-I3).
 
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    ui::{Language, parts::request},
-    visit::SignedIn,
-};
-use axum::{Form, extract::Path, response::Redirect};
-use maud::{Markup, html};
-use okno_client::{state::to_sign, v1};
-use serde::Deserialize;
+use crate::prelude::*;
+use okno_client::state::to_sign;
 use sha2::{Digest, Sha256};
 
 /// Renders the form that signs a returned request, or `None` for any other answer.

@@ -4,21 +4,8 @@ use super::{
     confirm::{self, Pending},
     hidden,
 };
-use crate::{
-    error::PageResult,
-    forms,
-    screens::cases::CASE_ROLES,
-    ui::{Language, parts::action_form},
-    visit::SignedIn,
-};
-use axum::{
-    Form,
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::{state::Restart, v1};
-use serde::Deserialize;
+use crate::prelude::*;
+use okno_client::state::Restart;
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
@@ -54,7 +41,6 @@ pub(super) async fn post(
     Path(id): Path<String>,
     Form(form): Form<RestartForm>,
 ) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     // If the request has ended in the meantime, its page shows how.
     let ended = Redirect::to(&format!("/cases/{id}/answers/{}", form.number));
     if form.confirmed.is_none() {
@@ -77,7 +63,7 @@ pub(super) async fn post(
     };
     match signed.call(give_up).await {
         Ok(_) => {}
-        Err(error) if error.is("REQUEST_UNKNOWN") => return Ok(ended.into_response()),
+        Err(error) if error.is(reason::REQUEST_UNKNOWN) => return Ok(ended.into_response()),
         Err(error) => return Err(error),
     }
     super::send(&signed, &id, &form.request, plan.requests(), plan.sequential).await

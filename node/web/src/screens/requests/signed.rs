@@ -2,18 +2,9 @@
 //! displayed, signed and sent together with the signature.
 
 use crate::{
-    error::PageResult,
-    forms,
-    screens::{cases::CASE_ROLES, files::UploadForm, signing},
-    ui::page,
-    visit::SignedIn,
+    prelude::*,
+    screens::{files::UploadForm, signing},
 };
-use axum::{
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::v1;
 
 /// Renders the signing page for a request. The field values are passed in the form rather than the URL,
 /// because they contain personal data.
@@ -37,7 +28,6 @@ pub(super) async fn send(
     Path((id, kind, applicant)): Path<(String, String, u32)>,
     form: UploadForm,
 ) -> PageResult {
-    form.signed.require_role(CASE_ROLES)?;
     // Values other than the signed ones would produce a different text, which the cluster refuses.
     let values = serde_urlencoded::from_str(form.text("values")).unwrap_or_default();
     let request = v1::AskSignedRequest {

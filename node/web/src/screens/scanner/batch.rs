@@ -2,14 +2,10 @@
 //! scanner gives up a job whose pages are not fetched.
 
 use super::words::{self, Progress};
-use crate::{
-    error::{PageError, PageResult},
-    screens::scans::edit::FILES_MAX,
-    visit::SignedIn,
-};
+use crate::{prelude::*, screens::scans::edit::FILES_MAX};
 use axum::body::Bytes;
 use http::StatusCode;
-use okno_client::v1::{self, FileRef};
+use okno_client::v1::FileRef;
 use okno_escl::{Patience, Problem, Scanner, Settings, Source};
 use std::{
     collections::BTreeSet,

@@ -2,26 +2,22 @@
 
 use super::{FORM, Options, Order, Placed, batch::file_name, patiently};
 use crate::{
-    error::{PageError, PageResult},
-    routing::post,
+    prelude::*,
     screens::{
-        cases::{self, CASE_ROLES, documents::accepts_documents},
+        cases::{self, documents::accepts_documents},
         reception::documents::sheets,
         scans::{self, edit::Edit},
     },
-    server::App,
-    visit::SignedIn,
 };
-use axum::{Form, Router, extract::Path};
 use http::HeaderMap;
-use maud::{Markup, html};
-use okno_client::v1::{self, FileRef};
-use std::sync::Arc;
+use okno_client::v1::FileRef;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/files/cases/{id}/{document}/scanner", post(into_document))
-        .route("/files/cases/{id}/scanner", post(into_form))
+pub fn routes() -> Pages {
+    Pages::new().route("/files/cases/{id}/{document}/scanner", CLERKS, post(into_document)).route(
+        "/files/cases/{id}/scanner",
+        CLERKS,
+        post(into_form),
+    )
 }
 
 /// Renders the button that scans into a document of a case.
@@ -74,7 +70,6 @@ pub async fn pages(signed: &SignedIn, scanned: &str) -> PageResult<Option<Edit>>
 }
 
 async fn open_case(signed: &SignedIn, id: &str) -> PageResult<v1::Case> {
-    signed.require_role(CASE_ROLES)?;
     let case = cases::case(signed, id).await?;
     if accepts_documents(case.state()) { Ok(case) } else { Err(closed(signed)) }
 }

@@ -15,24 +15,10 @@ pub mod words;
 
 pub use batch::{Batch, Scanners, patiently};
 
-use crate::{
-    error::{PageError, PageResult},
-    server::is_from_script,
-    ui::{
-        Language, page,
-        parts::{choice, note},
-    },
-    visit::SignedIn,
-};
-use axum::{
-    body::Body,
-    response::{IntoResponse, Response},
-};
+use crate::{prelude::*, server::is_from_script};
+use axum::body::Body;
 use http::{HeaderMap, HeaderName, header};
-use maud::{Markup, html};
-use okno_client::v1;
 use okno_escl::{Settings, Source};
-use serde::Deserialize;
 use serde_json::{Value, json};
 use std::{collections::BTreeMap, convert::Infallible, time::Duration};
 use tokio::{sync::watch, task::JoinHandle};

@@ -1,11 +1,7 @@
 //! What the clerk is told about a scan: its progress, its result, and what to do about a fault.
 
 use super::batch::{Batch, Stop};
-use crate::{
-    error::PageError,
-    screens::reception::documents::sheets,
-    ui::{Language, counted},
-};
+use crate::{prelude::*, screens::reception::documents::sheets, ui::counted};
 use http::StatusCode;
 use okno_escl::{Problem, Source};
 

@@ -7,32 +7,15 @@ use super::{
     view::{self, Editor},
 };
 use crate::{
-    error::{PageError, PageResult},
-    forms,
-    routing::{get, post},
+    prelude::*,
     screens::{
-        cases::{self, CASE_ROLES, catalogue::Catalogue, documents::accepts_documents},
+        cases::{self, catalogue::Catalogue, documents::accepts_documents},
         files::{self, SCANS, UploadForm, named},
-        scanner, signing, url_with,
+        scanner, signing,
     },
-    server::App,
-    ui::{
-        Language, labels, page,
-        parts::{action_form, note, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Router,
-    extract::{Path, Query},
-    response::{IntoResponse, Redirect, Response},
 };
 use http::StatusCode;
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState, Scan};
-use serde::Deserialize;
-use std::sync::Arc;
+use okno_client::v1::{CaseState, Scan};
 
 /// The kind of the document that holds the authority's result.
 pub use okno_application::documents::RESULT;
@@ -41,13 +24,13 @@ const WHOLE: &str = "whole";
 /// The maximum number of attempts to save a change that conflicts with colleagues' changes.
 const TRIES_MAX: usize = 5;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/cases/{id}/scans/{document}", get(show))
-        .route("/files/cases/{id}/{document}", files::upload_route(change))
-        .route("/files/cases/{id}/{document}/compose", post(compose))
-        .route("/files/cases/{id}/{document}/certify", files::upload_route(certify))
-        .route("/files/cases/{id}/result", files::upload_route(result))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/cases/{id}/scans/{document}", CLERKS, get(show))
+        .route("/files/cases/{id}/{document}", CLERKS, files::upload_route(change))
+        .route("/files/cases/{id}/{document}/compose", CLERKS, post(compose))
+        .route("/files/cases/{id}/{document}/certify", CLERKS, files::upload_route(certify))
+        .route("/files/cases/{id}/result", CLERKS, files::upload_route(result))
 }
 
 pub async fn of(signed: &SignedIn, case: &str) -> PageResult<Vec<Scan>> {
@@ -123,7 +106,6 @@ async fn show(
     Path((id, number)): Path<(String, u32)>,
     Query(query): Query<ScanQuery>,
 ) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let (case, scan) = tokio::try_join!(cases::case(&signed, &id), one(&signed, &id, number))?;
     let catalogue = Catalogue::of(&signed, &case).await?;
@@ -233,7 +215,7 @@ pub async fn edit(signed: &SignedIn, case: &str, document: u32, edit: &Edit) -> 
         edit.apply(signed.l, &mut after)?;
         tries += 1;
         match store(signed, case, &before, &after).await {
-            Err(error) if error.is("SCAN_CHANGED") && tries < TRIES_MAX => {}
+            Err(error) if error.is(reason::SCAN_CHANGED) && tries < TRIES_MAX => {}
             done => return done,
         }
     }

@@ -1,12 +1,11 @@
 //! The edits that a form can make to a scan, shared by cases and receptions.
 
 use crate::{
-    error::{PageError, PageResult},
+    prelude::*,
     screens::files::{SIGNATURE, UploadForm},
-    ui::Language,
 };
 use okno_application::limits::SIGNATURES_MAX;
-use okno_client::v1::{self, FileRef, Scan, ScanPage};
+use okno_client::v1::{FileRef, Scan, ScanPage};
 
 pub use okno_application::limits::FILES_MAX;
 

@@ -2,10 +2,9 @@
 //! signatures and attachments inside PDFs.
 
 use super::view::download;
-use crate::{ui::Language, visit::SignedIn};
+use crate::prelude::*;
 use futures::{StreamExt, stream};
-use maud::{Markup, html};
-use okno_client::{CallOptions, v1};
+use okno_client::CallOptions;
 use std::time::{Duration, Instant};
 
 /// How long the page waits for all PDFs to be read. The node continues and caches the results for the next visit.

@@ -2,13 +2,13 @@
 
 use super::edit::{LEFT, key};
 use crate::{
+    prelude::*,
     screens::{
         files::{self, SCANS, SIGNATURES},
         signing,
     },
-    ui::{Language, counted, parts::empty_message},
+    ui::counted,
 };
-use maud::{Markup, html};
 use okno_client::v1::{FileRef, Scan, ScanSignature, SignatureCheck};
 
 /// The maximum number of page thumbnails beside a document in a list.

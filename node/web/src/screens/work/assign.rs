@@ -4,25 +4,10 @@
 //! that case and never overwritten.
 
 use super::{Filter, is_finished, table::title, team::Team};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    screens::names,
-    ui::{
-        Language, page,
-        parts::{note, request},
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Form,
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
+use crate::{prelude::*, screens::names};
 use futures::future::join_all;
 use http::StatusCode;
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState};
+use okno_client::v1::CaseState;
 use uuid::Uuid;
 
 /// The number of cases that one submission assigns, as pages of a list.
@@ -87,14 +72,7 @@ pub fn form(l: Language, filter: &Filter, team: &Team, table: Markup) -> Markup 
     }
 }
 
-/// The posted fields. A list's form repeats `case`.
-struct Posted(Vec<(String, String)>);
-
 impl Posted {
-    fn get(&self, name: &str) -> &str {
-        self.0.iter().find(|(own, _)| own == name).map_or("", |(_, value)| value.as_str())
-    }
-
     async fn assign(&self, signed: &SignedIn, case_id: &str, seen: &str) -> PageResult<()> {
         // A repeated submission may find fewer cases, so a call's id depends on the case and not on its place.
         let call = Uuid::try_parse(case_id).map_or(0, |id| id.as_u128() as u32);
@@ -109,7 +87,6 @@ impl Posted {
     }
 
     fn check(&self, signed: &SignedIn) -> PageResult<()> {
-        signed.require_role(&["head"])?;
         match self.get("assignee") {
             "" => Err(PageError::new(
                 signed.l,
@@ -120,12 +97,7 @@ impl Posted {
     }
 }
 
-pub async fn one(
-    signed: SignedIn,
-    Path(id): Path<String>,
-    Form(fields): Form<Vec<(String, String)>>,
-) -> PageResult {
-    let posted = Posted(fields);
+pub async fn one(signed: SignedIn, Path(id): Path<String>, posted: Posted) -> PageResult {
     posted.check(&signed)?;
     posted.assign(&signed, &id, posted.get("seen")).await?;
     Ok(Redirect::to(&format!("/cases/{id}")).into_response())
@@ -148,8 +120,8 @@ async fn all_found(signed: &SignedIn, filter: &Filter) -> PageResult<(Vec<v1::Ca
     Ok((cases, true))
 }
 
-pub async fn many(signed: SignedIn, Form(fields): Form<Vec<(String, String)>>) -> PageResult<Markup> {
-    let (l, posted) = (signed.l, Posted(fields));
+pub async fn many(signed: SignedIn, posted: Posted) -> PageResult<Markup> {
+    let l = signed.l;
     posted.check(&signed)?;
     let filter: Filter = serde_urlencoded::from_str(posted.get("filter")).unwrap_or_default();
     let all = !posted.get("all").is_empty() && !filter.officer.is_empty();
@@ -180,7 +152,8 @@ pub async fn many(signed: SignedIn, Form(fields): Form<Vec<(String, String)>>) -
                 Ok(()) => {}
                 // These would repeat for every case.
                 Err(error)
-                    if error.status != StatusCode::UNPROCESSABLE_ENTITY || error.is("OFFICER_ABSENT") =>
+                    if error.status != StatusCode::UNPROCESSABLE_ENTITY
+                        || error.is(reason::OFFICER_ABSENT) =>
                 {
                     return Err(error);
                 }
@@ -204,7 +177,7 @@ pub async fn many(signed: SignedIn, Form(fields): Form<Vec<(String, String)>>) -
         @if more { (note(l, false, l.t("Остались ещё дела. Вернитесь к списку и повторите.", "More cases remain. Go back to the list and repeat."))) }
         @if !refused.is_empty() {
             table #refused.cases {
-                thead { tr { th { (l.t("Дело", "Case")) } th { (l.t("Почему не поручено", "Why it was not assigned")) } } }
+                (columns(l, &[Column::Text("Дело", "Case"), Column::Text("Почему не поручено", "Why it was not assigned")]))
                 tbody { @for (case, why) in &refused {
                     tr { th scope="row" { a href=(format!("/cases/{}", case.case_id)) { (title(l, &case.number)) } } td { (why) } }
                 } }

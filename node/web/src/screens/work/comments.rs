@@ -1,25 +1,7 @@
 //! Comments: their section on the case page, and the unread ones on the first page.
 
 use super::{can_write, table::title, team::Team};
-use crate::{
-    error::{PageError, PageResult},
-    forms,
-    screens::cases::{self, CASE_ROLES},
-    ui::{
-        Language,
-        parts::{action_form, request},
-        time,
-    },
-    visit::SignedIn,
-};
-use axum::{
-    Form,
-    extract::Path,
-    response::{IntoResponse, Redirect},
-};
-use maud::{Markup, html};
-use okno_client::v1;
-use serde::Deserialize;
+use crate::{prelude::*, screens::cases};
 
 fn body(l: Language, comment: &v1::CaseComment, offset: i32) -> Markup {
     html! {
@@ -104,7 +86,6 @@ pub struct NewComment {
 }
 
 pub async fn add(signed: SignedIn, Path(id): Path<String>, Form(form): Form<NewComment>) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let wrong = |text: &str| {
         PageError::new(l, l.t("Комментарий не добавлен.", "The comment was not added."))
@@ -121,7 +102,7 @@ pub async fn add(signed: SignedIn, Path(id): Path<String>, Form(form): Form<NewC
         addressee: form.comment_to,
     };
     match signed.call(request).await {
-        Err(error) if error.is("FIELD_TOO_LONG") => {
+        Err(error) if error.is(reason::FIELD_TOO_LONG) => {
             Err(wrong(l.t("Сократите текст до 1000 знаков.", "Shorten the text to 1,000 characters.")))
         }
         outcome => outcome.map(|_| Redirect::to(&format!("/cases/{id}#comments")).into_response()),
@@ -141,7 +122,6 @@ pub async fn mark_read(
     Path(id): Path<String>,
     Form(form): Form<ReadComment>,
 ) -> PageResult {
-    signed.require_role(CASE_ROLES)?;
     let back = if form.on_first_page { "/today".to_owned() } else { format!("/cases/{id}#comments") };
     signed
         .call(v1::MarkCommentReadRequest {

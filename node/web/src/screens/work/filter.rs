@@ -1,17 +1,9 @@
 //! The filter of the case list: its address, its form, and the request that it stands for.
 
 use super::team::Team;
-use crate::{
-    error::{PageError, PageResult},
-    ui::{
-        Language, labels,
-        parts::{Field, choice, field},
-        time,
-    },
-};
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState, WorkOrder, WorkUrgency};
-use serde::{Deserialize, Serialize};
+use crate::prelude::*;
+use okno_client::v1::{CaseState, WorkOrder, WorkUrgency};
+use serde::Serialize;
 
 /// The value of `officer` that selects the cases without one.
 pub const NOBODY: &str = "*";

@@ -1,19 +1,11 @@
 //! The filtered list of cases, with its counts.
 
 use super::{CaseTable, Filter, assign, can_write, is_finished, team::Team};
-use crate::screens::directory;
 use crate::{
-    error::PageResult,
-    screens::{cases::list::pages, names},
-    ui::{
-        Language, labels,
-        parts::{empty_message, note},
-    },
-    visit::SignedIn,
+    prelude::*,
+    screens::{cases::list::pages, directory, names},
 };
 use http::StatusCode;
-use maud::{Markup, html};
-use okno_client::v1;
 
 const PAGE_SIZE: u32 = 25;
 /// The number of services offered when the typed words match several.
@@ -21,7 +13,7 @@ const SERVICES_MAX: usize = 12;
 
 /// Returns the offices whose cases this person may list.
 pub async fn offices(signed: &SignedIn) -> PageResult<std::sync::Arc<[v1::Office]>> {
-    Ok(if signed.is("director") {
+    Ok(if signed.is(Role::Director) {
         directory::all_offices(signed).await?
     } else {
         signed.me.works_in[..].into()
@@ -32,7 +24,7 @@ pub async fn offices(signed: &SignedIn) -> PageResult<std::sync::Arc<[v1::Office
 pub async fn filtered(signed: &SignedIn, mut filter: Filter, token: &str) -> PageResult<Markup> {
     let l = signed.l;
     let offices = offices(signed).await?;
-    if filter.office.is_empty() && !signed.is("director") {
+    if filter.office.is_empty() && !signed.is(Role::Director) {
         filter.office.clone_from(&signed.office()?.code);
     }
     let team =
@@ -47,7 +39,7 @@ pub async fn filtered(signed: &SignedIn, mut filter: Filter, token: &str) -> Pag
             other => other?,
         },
     };
-    let all = signed.is("director").then_some(("", l.t("Все офисы", "All offices")));
+    let all = signed.is(Role::Director).then_some(("", l.t("Все офисы", "All offices")));
     let choices: Vec<_> =
         all.into_iter().chain(offices.iter().map(|one| (one.code.as_str(), one.name.as_str()))).collect();
     Ok(html! { (filter.form(l, &choices, &team)) section #list { (body) } })
@@ -92,12 +84,13 @@ async fn cases(
     let request = v1::ListWorkRequest { page_token: token.to_owned(), ..first.clone() };
     let (found, services) = tokio::join!(signed.call(request), names::service_titles(&signed.visit));
     let found = match found {
-        Err(error) if error.is("PAGE_TOKEN_STALE") => signed.call(first).await?,
+        Err(error) if error.is(reason::PAGE_TOKEN_STALE) => signed.call(first).await?,
         found => found?,
     };
     let (services, people) = (services?, found.officer_names.into_iter().collect());
-    let selectable =
-        signed.is("head") && can_write(signed) && found.cases.iter().any(|case| !is_finished(case.state()));
+    let selectable = signed.is(Role::Head)
+        && can_write(signed)
+        && found.cases.iter().any(|case| !is_finished(case.state()));
     let table =
         CaseTable { l, services: &services, people: &people, offices, selectable }.render(&found.cases);
     let cut_short = !found.next_page_token.is_empty() && found.cases.len() < PAGE_SIZE as usize;

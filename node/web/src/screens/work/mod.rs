@@ -18,24 +18,17 @@ pub use list::{filtered, offices};
 pub use table::CaseTable;
 pub use today::reminder;
 
-use crate::{
-    routing::{get, post},
-    server::App,
-    visit::SignedIn,
-};
-use axum::Router;
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState};
-use std::sync::Arc;
+use crate::prelude::*;
+use okno_client::v1::CaseState;
 use team::Team;
 
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/today", get(today::show))
-        .route("/cases/assign", post(assign::many))
-        .route("/cases/{id}/assign", post(assign::one))
-        .route("/cases/{id}/comments", post(comments::add))
-        .route("/cases/{id}/comments/read", post(comments::mark_read))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/today", CLERKS, get(today::show))
+        .route("/cases/assign", HEADS, post(assign::many))
+        .route("/cases/{id}/assign", HEADS, post(assign::one))
+        .route("/cases/{id}/comments", CLERKS, post(comments::add))
+        .route("/cases/{id}/comments/read", CLERKS, post(comments::mark_read))
 }
 
 /// Returns true if a case in this state needs no officer any more.
@@ -45,7 +38,7 @@ fn is_finished(state: CaseState) -> bool {
 
 /// Returns true if this person can comment now, and as a head assign.
 fn can_write(signed: &SignedIn) -> bool {
-    (signed.is("officer") || signed.is("head")) && signed.has_editions() && !signed.visit.is_offline()
+    signed.is_among(CLERKS) && signed.has_editions() && !signed.visit.is_offline()
 }
 
 /// Renders a case's comments, and for a head the form that assigns it.
@@ -63,6 +56,6 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
     };
     html! {
         @if can_write(signed) || !found.comments.is_empty() { (comments::section(signed, case, &found.comments, &team)) }
-        @if can_write(signed) && signed.is("head") && !case.blocked && !is_finished(case.state()) { (assign::section(signed.l, case, &team)) }
+        @if can_write(signed) && signed.is(Role::Head) && !case.blocked && !is_finished(case.state()) { (assign::section(signed.l, case, &team)) }
     }
 }

@@ -2,14 +2,12 @@
 
 use super::{assign, is_finished};
 use crate::{
+    prelude::*,
     screens::{
         cases::list::due,
         names::{Names, named},
     },
-    ui::{Language, labels, time},
 };
-use maud::{Markup, html};
-use okno_client::v1;
 
 pub struct CaseTable<'a> {
     pub l: Language,

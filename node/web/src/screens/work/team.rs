@@ -1,13 +1,6 @@
 //! The people who work on an office's cases, and who of them is absent.
 
-use crate::{
-    error::PageResult,
-    screens::{lists::every, names::Names},
-    ui::{Language, time},
-    visit::SignedIn,
-};
-use maud::{Markup, html};
-use okno_client::v1;
+use crate::{prelude::*, screens::names::Names};
 
 #[derive(Default)]
 pub struct Team {
@@ -24,7 +17,7 @@ impl Team {
         };
         let (mut people, absences): (Vec<v1::OfficePerson>, _) =
             tokio::try_join!(people, absences(signed, office))?;
-        people.retain(|person| matches!(person.role.as_str(), "officer" | "head"));
+        people.retain(|person| is_among(&person.role, CLERKS));
         people.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(Self { people, absences })
     }

@@ -4,15 +4,9 @@
 //! At a window the first page is the queue, with a [`reminder`] that leads here.
 
 use super::{CaseTable, Filter, comments, filter::NOBODY, list::count, team::Team};
-use crate::{
-    error::{PageResult, optional},
-    screens::{cases::CASE_ROLES, names},
-    ui::{Language, page, parts::empty_message, time},
-    visit::SignedIn,
-};
+use crate::{prelude::*, screens::names};
 use futures::future::try_join_all;
-use maud::{Markup, html};
-use okno_client::v1::{self, CaseState, WorkOrder, WorkUrgency};
+use okno_client::v1::{CaseState, WorkOrder, WorkUrgency};
 use std::collections::BTreeSet;
 
 /// The number of cases in a section. The table of workloads leads to the rest.
@@ -20,7 +14,7 @@ const SECTION_SIZE: u32 = 10;
 
 /// Returns the filter for the cases that a person answers for.
 fn duties(signed: &SignedIn, office: &str, team: &Team) -> v1::WorkFilter {
-    let officers = if signed.is("head") { Vec::new() } else { team.duties_of(&signed.me.id) };
+    let officers = if signed.is(Role::Head) { Vec::new() } else { team.duties_of(&signed.me.id) };
     v1::WorkFilter { office: office.to_owned(), officers, ..Default::default() }
 }
 
@@ -58,7 +52,6 @@ pub async fn reminder(signed: &SignedIn, office: &str) -> Markup {
 }
 
 pub async fn show(signed: SignedIn) -> PageResult<Markup> {
-    signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, signed.office()?);
     let team = Team::load(&signed, &office.code).await?;
     let all = duties(&signed, &office.code, &team);
@@ -149,7 +142,7 @@ fn drop_repeats(lists: &mut [v1::ListWorkResponse]) {
 /// Renders links to the internal requests and complaints that await this person. These lists need the cluster, so an
 /// offline office has no links.
 async fn other_work(signed: &SignedIn, office: &str) -> Markup {
-    let (l, is_head) = (signed.l, signed.is("head"));
+    let (l, is_head) = (signed.l, signed.is(Role::Head));
     let complaints = async {
         let request =
             v1::ListComplaintsRequest { office: office.to_owned(), pending_only: true, ..Default::default() };
@@ -203,10 +196,10 @@ fn workloads(l: Language, duties: &v1::WorkFilter, counts: &v1::WorkCounts, team
         section #loads {
             h2 { (l.t("В работе", "Workloads")) " " span.count { (count(l, counts, counts.total)) } }
             table.cases {
-                thead { tr {
-                    th { (l.t("Ведёт", "Officer")) } th.number { (l.t("Всего дел", "Cases")) } th.number { (l.t("Пора передать", "To pass on")) }
-                    th.number { (l.t("Срок сегодня или прошёл", "Due today or overdue")) } th.number { (l.t("Просрочено", "Overdue")) }
-                } }
+                (columns(l, &[
+                    Column::Text("Ведёт", "Officer"), Column::Number("Всего дел", "Cases"), Column::Number("Пора передать", "To pass on"),
+                    Column::Number("Срок сегодня или прошёл", "Due today or overdue"), Column::Number("Просрочено", "Overdue"),
+                ]))
                 tbody { @for (id, name) in rows {
                     @let load = counts.officers.iter().find(|load| load.officer == id).cloned().unwrap_or_default();
                     tr {

@@ -95,6 +95,7 @@ pub async fn run(session: &Session, args: ListArgs) -> Result<(), Failure> {
         filter: Some(CaseFilter { by: Some(by) }),
         page_size: args.page_size,
         page_token: args.page_token,
+        suggest: false,
     };
     let response = if args.all { session.list(request).await? } else { session.call(request).await? };
     if response.cases.is_empty() {
@@ -140,6 +141,7 @@ fn describe_filter(by: &case_filter::By) -> String {
             format!("whose applicant has the telephone {}{}", by.text, within(&by.office))
         }
         case_filter::By::Officer(by) => format!("that is open and {} works on", by.officer),
+        case_filter::By::Object(number) => format!("about the object {number}"),
         case_filter::By::Held(by) => format!("of another office that {} holds", by.office),
         case_filter::By::Deadline(by) => {
             let day =

@@ -158,7 +158,7 @@ pub async fn run(session: &Session, command: TurnCommand) -> Result<(), Failure>
         }
         TurnCommand::Return(TurnArgs { ticket, window }) => {
             let (office, ticket) = ticket.find(session).await?;
-            moved!(session, ReturnTicketRequest { meta, office, ticket, window });
+            moved!(session, ReturnTicketRequest { meta, office, ticket, window, no_show: false });
         }
         TurnCommand::Leave(ticket) => {
             let (office, ticket) = ticket.find(session).await?;

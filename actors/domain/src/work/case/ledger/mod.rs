@@ -17,7 +17,7 @@ use crate::{
     },
     catalogue::Term,
     entity::{Context, Decision, Refusal},
-    people::hidden_key,
+    people::applicant_key,
     refusal::{CASE_LIMIT, refuse},
     rows::ApplicantKey,
     validators::expect_line,
@@ -88,14 +88,17 @@ pub enum List {
     Service,
     /// The cases that have a request for a channel.
     Channel,
+    /// The cases about a cadastral number.
+    Object,
 }
 
 impl List {
-    /// Returns the index key for an office, an authority, a batch, a service or a channel.
+    /// Returns the index key for an office, an authority, a batch, a service, a channel or an object.
     pub fn key(self, owner: &str) -> ApplicantKey {
         // A key ignores punctuation and case, which tell codes apart.
         let owner = String::from_iter(owner.bytes().map(|byte| format!("{byte:03}")));
-        hidden_key(&format!("list{}{owner}", self as u8)).unwrap_or_default()
+        // `hidden_key` would cut the text, so that long codes shared a list.
+        applicant_key(&format!("list{}{owner}", self as u8)).unwrap_or_default().map(|byte| !byte)
     }
 }
 
@@ -233,6 +236,7 @@ impl Case {
             (List::ToSend, office, sends),
             (List::Recalled, authority, self.is_recalled()),
             (List::Batch, batch, !batch.is_empty()),
+            (List::Object, self.object(), !self.object().is_empty()),
         ];
         let references =
             self.root.fee.iter().flat_map(|fee| fee.reference.split(',').take(money::PAYMENTS_MAX).skip(1));

@@ -5,7 +5,7 @@
 //! their labels and values. The other two chart types are hidden from screen readers and the keyboard,
 //! because the table below has the same values and links.
 
-use maud::{Markup, html};
+use crate::prelude::*;
 
 /// The maximum number of series in a chart, equal to the number of colours in the style sheet.
 pub const SERIES_MAX: usize = 4;

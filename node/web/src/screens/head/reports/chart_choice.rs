@@ -7,10 +7,9 @@ use super::{
     params::{PERIODS, days_of, key_of},
     view::{ReportView, value},
 };
-use crate::ui::Language;
+use crate::prelude::*;
 use jiff::ToSpan;
-use maud::{Markup, html};
-use okno_client::v1::{self, ReportUnit};
+use okno_client::v1::ReportUnit;
 use std::collections::BTreeMap;
 
 /// The maximum number of bars in a chart. The table shows the remaining rows.

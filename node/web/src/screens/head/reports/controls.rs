@@ -1,27 +1,16 @@
 //! The context shared by all pages of one report: the offices covered, and the controls for period, grouping
 //! and filters.
 
-use super::{
-    READERS,
-    params::{self, ReportParams},
-};
-use crate::screens::directory;
+use super::params::{self, ReportParams};
 use crate::{
-    error::{PageError, PageResult},
+    prelude::*,
     screens::{
+        directory,
         head::{StatsQuery, layout, period::Period},
         names::{Names, named, service_titles},
-        url_with,
     },
-    ui::{
-        parts::{Field, choice, field, note},
-        time,
-    },
-    visit::SignedIn,
 };
 use jiff::civil::Date;
-use maud::{Markup, html};
-use okno_client::v1;
 
 /// The selectable periods: the name used in URLs, and the Russian and English labels.
 const PERIODS: [(&str, &str, &str); 7] = [
@@ -50,9 +39,8 @@ const SERVICES_MAX: usize = 100;
 
 impl Page {
     pub async fn read(signed: SignedIn, code: &str, pairs: Vec<(String, String)>) -> PageResult<Self> {
-        signed.require_role(READERS)?;
         let offices = async {
-            if signed.is("head") {
+            if signed.is(Role::Head) {
                 return Ok(signed.me.works_in[..].into());
             }
             directory::all_offices(&signed).await
@@ -213,7 +201,7 @@ impl Page {
         let l = self.signed.l;
         let whose = match self.office() {
             Some(office) => &office.name,
-            None if self.signed.is("head") => l.t("мои офисы", "my offices"),
+            None if self.signed.is(Role::Head) => l.t("мои офисы", "my offices"),
             None => l.t("весь регион", "the whole region"),
         };
         let office = self.params.filter("office");

@@ -1,14 +1,7 @@
 //! Lists the records behind one value of a report (its cases, visits or complaints), with a link to each.
 
 use super::{QueryPairs, column_title, controls::Page, number, params::ReportParams};
-use crate::{
-    error::PageResult,
-    ui::{labels, parts::empty_message, time},
-    visit::SignedIn,
-};
-use axum::extract::{Path, Query};
-use maud::{Markup, html};
-use okno_client::v1;
+use crate::prelude::*;
 
 const ROWS: u32 = 100;
 
@@ -67,7 +60,7 @@ async fn list(page: &Page) -> PageResult<Markup> {
             } }
             tbody { @for fact in facts { tr {
                 th scope="row" { (subject(&page.signed, fact)) }
-                td { (time::day(&fact.day)) @if fact.late { " " span.tag { (l.t("внесено позже", "recorded later")) } } }
+                td { (time::day(&fact.day)) @if fact.late { " " (Tag::Plain.of(l.t("внесено позже", "recorded later"))) } }
                 @for (_, of) in &parts { td { @if let Some(key) = of(fact) { (key.label) } } }
                 @if valued { td.number { (number(l, column.unit(), fact.value)) } }
             } } }
@@ -99,5 +92,5 @@ fn subject(signed: &SignedIn, fact: &v1::ReportFact) -> Markup {
     } else {
         return html! { (if fact.kind == "consultation" { l.t("Консультация", "Consultation") } else { l.t("Запись", "Record") }) };
     };
-    html! { @if signed.is("head") || signed.is("director") { a href=(url) { (label) } } @else { (label) } }
+    html! { @if signed.is(Role::Head) || signed.is(Role::Director) { a href=(url) { (label) } } @else { (label) } }
 }

@@ -16,31 +16,23 @@ mod params;
 mod view;
 
 use super::{StatsQuery, early_warnings, layout};
-use crate::{error::PageResult, routing::get, screens::url_with, server::App, ui::Language, visit::SignedIn};
-use axum::{
-    Router,
-    extract::{Path, Query},
-    response::{IntoResponse, Response},
-};
+use crate::prelude::*;
 use http::header;
-use maud::{Markup, html};
-use okno_client::v1::{self, ReportChart, ReportFormat, ReportUnit};
-use std::sync::Arc;
+use okno_client::v1::{ReportChart, ReportFormat, ReportUnit};
 
-/// The roles that may read reports. Heads see their own offices, and the other roles see the whole region.
-pub const READERS: &[&str] = &["head", "director", "administrator", "auditor"];
-
-pub fn routes() -> Router<Arc<App>> {
-    Router::new()
-        .route("/head/reports", get(list))
-        .route("/head/reports/{report}", get(view::show))
-        .route("/head/reports/{report}/facts", get(facts::show))
+pub fn routes() -> Pages {
+    Pages::new()
+        .route("/head/reports", REPORT_READERS, get(list))
+        .route("/head/reports/{report}", REPORT_READERS, get(view::show))
+        .route("/head/reports/{report}/facts", REPORT_READERS, get(facts::show))
         .route(
             "/head/reports/{report}/xlsx",
+            REPORT_READERS,
             get(|signed, report, pairs| download(signed, report, pairs, ReportFormat::Xlsx)),
         )
         .route(
             "/head/reports/{report}/csv",
+            REPORT_READERS,
             get(|signed, report, pairs| download(signed, report, pairs, ReportFormat::Csv)),
         )
 }
@@ -49,7 +41,6 @@ pub fn routes() -> Router<Arc<App>> {
 type QueryPairs = Query<Vec<(String, String)>>;
 
 async fn list(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
-    signed.require_role(READERS)?;
     let l = signed.l;
     let (found, warnings) = tokio::join!(
         signed.call(v1::ListReportsRequest::default()),

@@ -1,9 +1,8 @@
 //! The parameters of a report page. They are all encoded in the URL, so a page can be bookmarked or sent to a
 //! colleague.
 
-use crate::screens::{head::period::Period, url_with};
+use crate::{prelude::*, screens::head::period::Period};
 use jiff::{ToSpan, civil::Date};
-use okno_client::v1;
 use std::collections::BTreeMap;
 
 /// The filter value in a URL that selects facts with an empty key. An empty value cannot be used, because it

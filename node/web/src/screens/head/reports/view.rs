@@ -3,14 +3,10 @@
 
 use super::{QueryPairs, chart_choice, column_title, controls::Page, number, params::ReportParams};
 use crate::{
-    error::PageResult,
+    prelude::*,
     screens::head::{early_warnings, period::Period},
-    ui::{counted, parts::empty_message, time},
-    visit::SignedIn,
+    ui::counted,
 };
-use axum::extract::{Path, Query};
-use maud::{Markup, html};
-use okno_client::v1;
 
 /// The number of table rows per page, chosen to load in a few seconds on a slow link.
 const ROWS: usize = 100;
@@ -98,7 +94,7 @@ impl ReportView<'_> {
             .report
             .columns
             .get(place)
-            .filter(|column| column.opens && !self.page.signed.is("administrator"))?;
+            .filter(|column| column.opens && !self.page.signed.is(Role::Administrator))?;
         value(row, place).filter(|value| *value != 0.0 || column.unit() != v1::ReportUnit::Count)?;
         Some(
             ReportParams { column: column.code.clone(), ..self.params.within(self.period, &row.keys) }

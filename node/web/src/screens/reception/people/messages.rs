@@ -1,7 +1,7 @@
 //! The messages for an applicant's invalid fields, and the fields to which the cluster's refusals refer.
 
 use super::REPRESENTATIVE;
-use crate::ui::Language;
+use crate::prelude::*;
 use okno_application::typed::DateFault;
 
 /// Returns the message that tells the officer what a field should contain.

@@ -1,5 +1,13 @@
 //! Request ids that make form submissions idempotent, and the secrets that pages generate.
 
+mod fields;
+mod posted;
+
+pub use self::{
+    fields::{Fields, one_line},
+    posted::Posted,
+};
+
 use crate::{
     error::{PageError, PageResult},
     ui::Language,
