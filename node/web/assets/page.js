@@ -175,8 +175,8 @@ async function send(form, button) {
       done = true;
       // A completed action closes its menu.
       form.closest('.menu')?.removeAttribute('open');
-      // Another sign-in begins with a fresh page, whatever was open before.
-      return on.startsWith('/sign-in') || form.action.endsWith('/sign-in') ? location.assign(on) : await go(on).then(resume);
+      // Another sign-in or language begins with a fresh page, whatever was open before.
+      return on.startsWith('/sign-in') || /\/(sign-in|language)$/.test(form.action) && !document.body.classList.contains('kiosk') ? location.assign(on) : await go(on).then(resume);
     }
     const html = await answer.text();
     if (answer.ok) {
@@ -383,6 +383,22 @@ document.addEventListener('input', (event) => {
   if (form?.dataset.draft) keep(form);
 });
 document.addEventListener('visibilitychange', () => document.visibilityState === 'hidden' && keepNow());
+
+/** `data-keep`: the fields that the user changed outlive a reload of this tab, but no other page. */
+const keptKey = (field) => `${field.form.getAttribute('action')} ${field.name} ${field.type === 'checkbox' ? field.value : ''}`;
+let changed = {};
+
+document.addEventListener('input', ({ target: field }) => {
+  if (!field.form?.hasAttribute('data-keep')) return;
+  changed[keptKey(field)] = field.type === 'checkbox' ? { checked: field.checked } : { value: field.value };
+  sessionStorage.setItem('changed', JSON.stringify(changed));
+});
+
+function restoreChanged(main, reloaded) {
+  if (!reloaded || !$('[data-keep]', main)) sessionStorage.removeItem('changed');
+  changed = JSON.parse(sessionStorage.getItem('changed') || '{}');
+  for (const field of main.querySelectorAll('[data-keep] [name]')) Object.assign(field, changed[keptKey(field)]);
+}
 
 // ---- Incremental search and autofill ----
 
@@ -695,7 +711,8 @@ setInterval(() => {
 }, 1000);
 
 /** Initialises newly displayed content. */
-function began(main) {
+function began(main, reloaded) {
+  restoreChanged(main, reloaded);
   applyConditions(main);
   restoreTab();
   const frame = $('[data-sheet]', main);
@@ -717,6 +734,6 @@ addEventListener('keydown', stay);
 
 navigator.serviceWorker?.register('/worker.js').catch(() => {});
 connect();
-began($('main'));
+began($('main'), performance.getEntriesByType('navigation')[0]?.type === 'reload');
 start($('main'))?.focus();
 if (history.state) revisit();

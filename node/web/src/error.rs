@@ -8,7 +8,7 @@
 use crate::{
     server::App,
     ui::{Language, page, site},
-    visit::SignedIn,
+    visit::{SignedIn, Visit},
 };
 use axum::{
     Extension,
@@ -18,8 +18,7 @@ use axum::{
 };
 use http::{Method, StatusCode, header};
 use maud::{Markup, html};
-use okno_client::reason;
-use okno_client::{CallError, Class};
+use okno_client::{CallError, Class, pager::TooManyPages, reason};
 use std::{collections::BTreeMap, sync::Arc};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,6 +64,16 @@ impl PageError {
     pub fn with_field(mut self, field: &str, text: impl Into<String>) -> Self {
         self.fields.insert(field.to_owned(), text.into());
         self
+    }
+
+    /// Moves a validation refusal beside the field that it names, for a form with the API's field names.
+    pub fn placed(mut self) -> Self {
+        if !self.is(reason::FIELD_INVALID) && !self.is(reason::FIELD_TOO_LONG) {
+            return self;
+        }
+        let field = self.details.keys().next().cloned().unwrap_or_default();
+        let text = std::mem::take(&mut self.text);
+        self.with_field(&field, text.strip_prefix(&format!("{field}: ")).unwrap_or(&text))
     }
 
     pub fn not_found(l: Language) -> Self {
@@ -163,6 +172,37 @@ impl IntoResponse for PageError {
     fn into_response(self) -> Response {
         let page = page::bare(self.l, self.title(), self.content("/", false));
         (self.status, Extension(self), page).into_response()
+    }
+}
+
+/// Middleware that replaces the framework's bare English refusal of a request with a page. The status stays.
+pub async fn explain_rejection(visit: Visit, request: Request, next: Next) -> Response {
+    let (l, response) = (visit.l, next.run(request).await);
+    let is_bare = response
+        .headers()
+        .get(header::CONTENT_TYPE)
+        .is_none_or(|kind| kind.as_bytes().starts_with(b"text/plain"));
+    let text = match response.status().as_u16() {
+        400 | 415 | 422 if is_bare => l.t(
+            "Ссылка или форма неполная. Откройте страницу заново.",
+            "The link or form is incomplete. Open the page anew.",
+        ),
+        405 if is_bare => l.t(
+            "Этот адрес так не открывается. Начните с нужной страницы.",
+            "This address cannot be opened this way. Start from its page.",
+        ),
+        413 if is_bare => l.t(
+            "Отправлено слишком много. Сократите текст или файл.",
+            "Too much was sent. Shorten the text or the file.",
+        ),
+        _ => return response,
+    };
+    PageError { status: response.status(), ..PageError::new(l, text) }.into_response()
+}
+
+impl From<TooManyPages> for PageError {
+    fn from(error: TooManyPages) -> Self {
+        Self::of(Language::default(), &error.into())
     }
 }
 

@@ -2,7 +2,7 @@
 
 pub(crate) use crate::{
     error::{PageError, PageResult, optional},
-    forms::{self, Fields, Posted},
+    forms::{self, Control, Fields, Inputs, Posted, inputs},
     roles::*,
     routing::{Pages, get, get_post, post},
     screens::{lists::every, url_with},

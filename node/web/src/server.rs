@@ -181,6 +181,7 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
             }),
         )
         .fallback(screens::not_found)
+        .layer(middleware::from_fn_with_state(app.clone(), crate::error::explain_rejection))
         .layer(middleware::from_fn_with_state(app.clone(), crate::error::add_way_out))
         .layer(middleware::from_fn_with_state(app.clone(), look::attach))
         .layer(axum::Extension(live))

@@ -8,7 +8,7 @@ use crate::{
     plan::Draft,
     report::Notes,
 };
-use okno_client::{Call, CallError, CallOptions, Client};
+use okno_client::{Call, CallError, CallOptions, Client, reason};
 use okno_proto::v1::{self, ServiceDefinition};
 use prost::Message as _;
 use std::collections::{BTreeMap, BTreeSet};
@@ -87,7 +87,7 @@ pub async fn run(catalogue: &impl Catalogue, plan: &Plan, options: &Options, dry
 /// Returns true if a refusal concerns the request's content, so that other services may still be accepted.
 pub(crate) fn concerns_content(error: &CallError) -> bool {
     let reason = &error.problem().reason;
-    let is_general = reason.contains("LEVEL") || reason == "LINE_NEEDED";
+    let is_general = reason.contains("LEVEL") || reason == reason::LINE_NEEDED;
     // The gRPC codes are PERMISSION_DENIED, UNIMPLEMENTED and UNAUTHENTICATED.
     matches!(error, CallError::Refused(_))
         && !is_general

@@ -7,6 +7,7 @@
 //! - At most one settle call is in flight. If its outcome is unknown, it is resent with the same request id.
 
 use crate::message::{BODY_BYTES_MAX, Verdict};
+use okno_client::reason;
 use okno_client::v1;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -213,7 +214,7 @@ impl<J> Book<J> {
             match result.reason.as_str() {
                 "" => {}
                 // The commit was full, so resend the verdict.
-                "CALL_FULL" if one.said < RESENDS_MAX => {
+                reason::CALL_FULL if one.said < RESENDS_MAX => {
                     one.said += 1;
                     self.unsaid.push_front(one);
                 }

@@ -3,7 +3,7 @@
 
 use crate::message::BODY_BYTES_MAX;
 use okno_client::{
-    Class, Client,
+    Class, Client, reason,
     v1::{self, message_note::Said},
 };
 use std::{collections::VecDeque, time::Duration};
@@ -101,7 +101,7 @@ async fn run_batches(
                         "" => drop(one.1.send(Ok(result))),
                         // The note did not fit in the commit, so resend it. A call's first note always fits,
                         // so resending cannot go on forever.
-                        "CALL_FULL" if place > 0 => next.push_front(one),
+                        reason::CALL_FULL if place > 0 => next.push_front(one),
                         _ => drop(one.1.send(Err(Unnoted(result.reason)))),
                     }
                 }

@@ -14,6 +14,7 @@ use crate::{
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use bytes::Bytes;
 use okno_client::{
+    reason,
     state::{Answer, Attachment, Enclosure},
     v1,
 };
@@ -110,7 +111,7 @@ impl Connector {
         let request =
             v1::GetFileContentRequest { id: id.to_owned(), carried: Some(carried), ..Default::default() };
         let mut content = match self.client.file_content(request).await {
-            Err(error) if matches!(error.reason(), "FILE_UNKNOWN" | "FIELD_INVALID") => {
+            Err(error) if matches!(error.reason(), reason::FILE_UNKNOWN | reason::FIELD_INVALID) => {
                 return Err(Stop::Reject(format!("Файла {} у офиса нет", xml::one_line(id, 64))));
             }
             content => content?,

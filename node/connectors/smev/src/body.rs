@@ -3,6 +3,7 @@
 
 use crate::{Connector, Transient, http::Reply};
 use bytes::Bytes;
+use okno_client::reason;
 use okno_client::state::{Answer, Raw};
 use okno_connectors::message::BODY_BYTES_MAX;
 
@@ -33,7 +34,10 @@ impl Connector {
             Err(error)
                 if matches!(
                     error.reason(),
-                    "FILE_REFUSED" | "FILE_TOO_LARGE" | "FILE_INFECTED" | "FILE_NOT_SCANNED"
+                    reason::FILE_REFUSED
+                        | reason::FILE_TOO_LARGE
+                        | reason::FILE_INFECTED
+                        | reason::FILE_NOT_SCANNED
                 ) =>
             {
                 Ok(Err(error.reason().to_owned()))

@@ -15,6 +15,7 @@ use crate::{
 use bytes::Bytes;
 use jiff::Timestamp;
 use okno_client::{
+    reason,
     state::{Answer, Outcome},
     v1::{self, message_note::Said},
 };
@@ -180,7 +181,7 @@ impl Connector {
     async fn submit(&self, inbound: v1::LetterCame) -> Result<bool, Transient> {
         let (id, settled) = (inbound.outside_id.clone(), inbound.settled && inbound.parked.is_empty());
         match self.notes.say(Said::Letter(inbound)).await {
-            Err(refused) if settled && refused.0 == "CHANNEL_FULL" => {
+            Err(refused) if settled && refused.0 == reason::CHANNEL_FULL => {
                 tracing::warn!(
                     id,
                     "a request is answered and not kept: half of the channel's inbound.depth is taken"

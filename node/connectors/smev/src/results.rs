@@ -3,7 +3,7 @@
 
 use crate::{Connector, Transient};
 use jiff::{SignedDuration, Timestamp};
-use okno_client::{Class, v1};
+use okno_client::{Class, reason, v1};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -82,7 +82,7 @@ impl Connector {
         match self.client.call(request).await {
             Ok(opened) => Ok(Ok(opened.response.case_id)),
             // The sender's clock is ahead of the cluster's, which time will cure.
-            Err(error) if error.class() != Class::Refused || error.reason() == "REQUEST_ID_AHEAD" => {
+            Err(error) if error.class() != Class::Refused || error.reason() == reason::REQUEST_ID_AHEAD => {
                 Err(error.into())
             }
             Err(error) => Ok(Err(format!("система отказала ({})", error.reason()))),

@@ -15,6 +15,7 @@ use crate::{
 use bytes::Bytes;
 use jiff::{SignedDuration, Timestamp};
 use okno_client::{
+    reason,
     state::{Answer, EXTRAS, Extras, Outcome, Raw, to_sign},
     v1::{self, message_note::Said},
 };
@@ -197,7 +198,7 @@ impl Connector {
         match elsewhere.bytes(&self.client).await {
             Ok(bytes) => Ok(Some((id, bytes.into()))),
             // A connector with another certificate uploaded the file. Rebuild the message under the same id.
-            Err(error) if error.reason() == "FILE_UNKNOWN" => Ok(None),
+            Err(error) if error.reason() == reason::FILE_UNKNOWN => Ok(None),
             Err(error) => Err(error.into()),
         }
     }

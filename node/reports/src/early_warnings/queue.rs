@@ -245,11 +245,11 @@ impl Hall {
         let evidence = WarningText::new(
             format!(
                 "В очереди {people}, самое долгое ожидание — {longest} мин. За полчаса взято талонов: {came}, а {ru}. \
-                 Норма нарушена в {sure} из {RUNS} расчётов ближайшего часа."
+                 Шансы превысить норму в ближайший час — {sure} из {RUNS}."
             ),
             format!(
                 "{waiting} wait, the longest for {longest} min. {came} took tickets in half an hour; {en}. \
-                 The norm is passed in {sure} of {RUNS} plays of the next hour."
+                 The chance of passing the norm within an hour is {sure} in {RUNS}."
             ),
         );
         Some(EarlyWarning::new(WarningKind::Queue, "", title, evidence))

@@ -52,6 +52,7 @@ async fn show(signed: SignedIn) -> Markup {
             }
             (super::esia::section(&signed))
         }
+        (super::sign_in::language_switch(l, "/account"))
     };
     page::full(&signed, l.t("Учётная запись", "Account"), content)
 }

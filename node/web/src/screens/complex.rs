@@ -3,7 +3,6 @@
 use super::{
     cases,
     names::{self, Names},
-    registers::attach_to_field,
 };
 use crate::prelude::*;
 use okno_application::limits::COMPLEX_MAX;
@@ -249,7 +248,7 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> (Markup, Markup) {
 async fn stop_waiting(signed: SignedIn, Path(id): Path<uuid::Uuid>, form: Posted) -> PageResult<Redirect> {
     let meta = form.meta();
     let stop = v1::StopWaitingRequest { meta, case_id: id.to_string(), reason: form.text("reason") };
-    signed.call(stop).await.map_err(attach_to_field)?;
+    signed.call(stop).await.map_err(PageError::placed)?;
     Ok(Redirect::to(&format!("/cases/{id}")))
 }
 

@@ -44,12 +44,16 @@ async fn show(visit: Visit, Query(query): Query<SignInQuery>) -> Markup {
         }
         (super::esia::sign_in_button(&visit, &query.to))
         p { a #to-site href=(site::link(l, "/public", &[])) { (l.t("Сайт для посетителей: услуги, офисы и запись на приём", "The visitors' site: services, offices and booking")) } }
-        form.plain method="post" action="/language" {
-            input type="hidden" name="to" value=(local_path(&query.to));
-            button.plain name="language" value=(l.other().tag()) { (l.t("English", "По-русски")) }
-        }
+        (language_switch(l, &query.to))
     };
     page::bare(l, l.t("Вход", "Sign in"), content)
+}
+
+pub fn language_switch(l: Language, to: &str) -> Markup {
+    html! { form.plain method="post" action="/language" {
+        input type="hidden" name="to" value=(local_path(to));
+        button.plain name="language" value=(l.other().tag()) lang=(l.other().tag()) { (l.t("English", "По-русски")) }
+    } }
 }
 
 /// Returns `to` if it is a local path other than the sign-in and sign-out pages, and `/` otherwise. This

@@ -1,6 +1,7 @@
 //! The menu of each role. It fits one row at 1280 pixels, because the rarely used pages are in a list.
 
 use super::Language;
+use crate::roles::Role;
 use maud::{Markup, html};
 
 /// A page's path, and its Russian and English labels.
@@ -12,70 +13,87 @@ const SERVICES: Item = ("/services", "Услуги", "Services");
 const REPORTS: Item = ("/head/reports", "Отчёты", "Reports");
 const AUDIT: Item = ("/audit", "Аудит", "Audit");
 
-const CASEWORK: &[Item] = &[
-    ("/today", "Сегодня", "Today"),
-    ("/desk", "Приём", "Reception"),
-    ("/inbox", "Входящие", "Inbox"),
-    CASES,
-    ("/transfers", "Передача", "Transfer"),
-    ("/handing-out", "Выдача", "Handing out"),
-    ("/requests", "Запросы", "Requests"),
-    COMPLAINTS,
-];
-const REFERENCE: &[Item] = &[("/registers", "Реестры результатов", "Registers of results"), GUIDES];
+const TODAY: Item = ("/today", "Сегодня", "Today");
+const DESK: Item = ("/desk", "Приём", "Reception");
+const TRANSFERS: Item = ("/transfers", "Передача", "Transfer");
+const HANDING_OUT: Item = ("/handing-out", "Выдача", "Handing out");
+const INBOX: Item = ("/inbox", "Входящие", "Inbox");
+const REQUESTS: Item = ("/requests", "Запросы", "Requests");
+const REGISTERS: Item = ("/registers", "Реестры результатов", "Registers of results");
 const GUIDES: Item = ("/guides", "Подсказки", "Guides");
-const ADMINISTRATION: &[Item] = &[
-    ("/admin/people", "Сотрудники", "People"),
-    ("/admin/offices", "Офисы и окна", "Offices and windows"),
-    ("/admin/queue", "Очередь", "Queue"),
-    ("/admin/devices", "Устройства", "Devices"),
-    SERVICES,
-    ("/admin/catalogue", "Каталог", "Catalogue"),
-    ("/admin/forms", "Бланки", "Forms"),
-    REPORTS,
-    ("/admin/cluster", "Система", "System"),
-];
+const OFFICES: Item = ("/admin/offices", "Офисы и окна", "Offices and windows");
+const ABSENCES: Item = ("/head/absences", "Отсутствия", "Absences");
+const SERVER: Item = ("/head/machine", "Офисный сервер", "Office machine");
 const SETUP: &[Item] = &[
+    ("/admin/calendar", "Календарь", "Calendar"),
+    ("/admin/notices", "Тексты уведомлений", "Texts of notices"),
+    ("/admin/agreements", "Соглашения", "Agreements"),
     ("/admin/guides", "Подсказки", "Guides"),
     ("/admin/registers", "Реестры результатов", "Registers of results"),
     ("/admin/grants", "Права систем", "Grants"),
-    ("/admin/machines", "Серверы офисов", "Office machines"),
+    ("/admin/catalogue", "Каталог из файлов", "Catalogue from files"),
     ("/migration", "Перенос данных", "Migration"),
 ];
 
 /// Returns a role's pages: those in the row, and those in the list.
-fn items(role: &str) -> (Vec<Item>, Vec<Item>) {
+fn items(role: Role) -> (&'static [Item], &'static [Item]) {
     match role {
-        "officer" => (CASEWORK.to_vec(), REFERENCE.to_vec()),
-        "head" => (
-            [CASEWORK, &[("/head", "Показатели", "Figures")]].concat(),
-            [REFERENCE, &[("/head/absences", "Отсутствия", "Absences")]].concat(),
+        Role::Officer => {
+            (&[TODAY, DESK, CASES, TRANSFERS, HANDING_OUT], &[INBOX, REQUESTS, COMPLAINTS, REGISTERS, GUIDES])
+        }
+        Role::Head => (
+            &[TODAY, DESK, CASES, HANDING_OUT, ("/head", "Показатели", "Figures")],
+            &[INBOX, TRANSFERS, REQUESTS, COMPLAINTS, REGISTERS, GUIDES, ABSENCES, SERVER],
         ),
-        "administrator" => (ADMINISTRATION.to_vec(), SETUP.to_vec()),
-        "director" => (vec![("/director", "Сеть", "Network"), CASES, COMPLAINTS, REPORTS], vec![]),
-        "editor" => (vec![SERVICES], vec![]),
-        "auditor" => (vec![REPORTS, AUDIT], vec![]),
-        "security" => (vec![AUDIT, ("/privacy", "Персональные данные", "Personal data")], vec![]),
-        "courier" => (vec![("/courier", "Доставка", "Deliveries")], vec![]),
-        "call-operator" => (vec![("/calls", "Звонки", "Calls"), GUIDES], vec![]),
-        "authority" => (vec![("/authority", "Комплекты", "Document sets")], vec![]),
-        _ => (vec![], vec![]),
+        Role::Administrator => (
+            &[
+                ("/admin/people", "Сотрудники", "People"),
+                OFFICES,
+                SERVICES,
+                ("/admin/forms", "Бланки", "Forms"),
+                REPORTS,
+                ("/admin/cluster", "Система", "System"),
+            ],
+            SETUP,
+        ),
+        Role::Director => (&[("/director", "Сеть", "Network"), CASES, COMPLAINTS, REPORTS], &[]),
+        Role::Editor => (&[SERVICES], &[]),
+        Role::Auditor => (&[REPORTS, AUDIT], &[]),
+        Role::Security => (&[AUDIT, ("/privacy", "Персональные данные", "Personal data")], &[]),
+        Role::Courier => (&[("/courier", "Доставка", "Deliveries")], &[]),
+        Role::CallOperator => (&[("/calls", "Звонки", "Calls"), GUIDES], &[]),
+        Role::Authority => (&[("/authority", "Комплекты", "Document sets")], &[]),
     }
 }
 
 /// Renders a role's links, and marks the one that leads to `path`.
-pub fn links(l: Language, role: &str, path: &str) -> Markup {
-    let (row, list) = items(role);
+pub fn links(l: Language, role: Option<Role>, path: &str) -> Markup {
+    let (row, list) = role.map(items).unwrap_or_default();
+    let is_of_office =
+        ["/admin/queue", "/admin/devices", "/admin/machines"].iter().any(|own| path.starts_with(own));
+    let path = if is_of_office { OFFICES.0 } else { path };
     let current =
-        row.iter().chain(&list).filter(|item| path.starts_with(item.0)).max_by_key(|item| item.0.len());
+        row.iter().chain(list).filter(|item| path.starts_with(item.0)).max_by_key(|item| item.0.len());
     let link = |item: &Item| html! { a href=(item.0) aria-current=[(current == Some(item)).then_some("page")] { (l.t(item.1, item.2)) } };
     html! {
-        @for item in &row { (link(item)) }
+        @for item in row { (link(item)) }
         @if !list.is_empty() {
             details.menu {
                 summary.current[current.is_some_and(|item| list.contains(item))] { (l.t("Прочее", "Other")) }
-                div { @for item in &list { (link(item)) } }
+                div { @for item in list { (link(item)) } }
             }
         }
+    }
+}
+
+#[test]
+fn no_menu_has_more_than_seven_items_at_its_top_level() {
+    for role in Role::ALL {
+        let (row, list) = items(role);
+        // Clerks get one more item after offline work.
+        assert!(
+            row.len() + list.len().min(1) + usize::from(crate::roles::CLERKS.contains(&role)) <= 7,
+            "{role:?}"
+        );
     }
 }

@@ -108,10 +108,17 @@ fn staff_body(signed: &SignedIn, content: Markup) -> Markup {
             header {
                 a.brand href="/" { (l.t("Окно", "Okno")) }
                 nav aria-label=(l.t("Разделы", "Sections")) {
-                    @if working { (menu::links(l, &signed.me.role, path)) }
+                    @if working { (menu::links(l, signed.role(), path)) }
                     @if officer {
                         a href="/tasks" aria-current=[at_tasks.then_some("page")] data-unless-empty[!at_tasks] hidden[!at_tasks && tasks.0.is_empty()] {
                             (l.t("Расхождения", "Tasks")) " " span #task-count { (tasks) }
+                        }
+                    }
+                    // The list of cases has this search in its own heading.
+                    @if working && signed.is_among(crate::roles::CASE_READERS) && path != "/cases" {
+                        @let label = l.t("Найти дело: фамилия или номер", "Find a case: a name or a number");
+                        form method="post" action="/cases" data-personal {
+                            input #sought type="search" name="sought" aria-label=(label) placeholder=(label) autocomplete="off" spellcheck="false";
                         }
                     }
                 }

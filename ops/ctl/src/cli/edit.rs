@@ -6,7 +6,7 @@
 
 use super::{Failure, Session};
 use clap::Args;
-use okno_client::{Call, v1::RequestMeta};
+use okno_client::{Call, reason, v1::RequestMeta};
 
 /// The maximum number of attempts when concurrent changes conflict with an edit.
 const ATTEMPTS_MAX: usize = 8;
@@ -31,7 +31,7 @@ pub async fn edit<T>(
     let attempts = if seen.seen_version.is_some() || session.is_retry() { 1 } else { ATTEMPTS_MAX };
     for _ in 1..attempts {
         match put(&meta).await {
-            Err(Failure::Call(error)) if error.reason() == "ENTRY_CHANGED" => {}
+            Err(Failure::Call(error)) if error.reason() == reason::ENTRY_CHANGED => {}
             done => return done,
         }
     }
@@ -43,7 +43,7 @@ pub async fn edit<T>(
 pub async fn find<C: Call>(session: &Session, read: C) -> Result<Result<C::Response, u64>, Failure> {
     match session.call(read).await {
         Ok(found) => Ok(Ok(found)),
-        Err(Failure::Call(error)) if error.reason() == "DIRECTORY_ENTRY_UNKNOWN" => {
+        Err(Failure::Call(error)) if error.reason() == reason::DIRECTORY_ENTRY_UNKNOWN => {
             let version = error.problem().details.get("version").and_then(|version| version.parse().ok());
             Ok(Err(version.unwrap_or_default()))
         }

@@ -3,7 +3,7 @@
 use super::{Fate, Line, Plan, Report, Table};
 use crate::{Catalogue, Message, Mode, publish::concerns_content};
 use futures::{StreamExt as _, stream::FuturesUnordered};
-use okno_client::{CallError, IMPORT_WORKSTATION};
+use okno_client::{CallError, IMPORT_WORKSTATION, reason};
 use okno_proto::v1::{
     self, ImportEffect, check_import_row_request::Row, take_back_import_request::Row as Taken,
 };
@@ -35,7 +35,7 @@ pub async fn run(
         let Some((at, answer)) = running.next().await else { return report };
         match answer {
             Ok(outcome) => record(&mut report.lines[at], outcome, report.table),
-            Err(error) if concerns_content(&error) || error.problem().reason == "OWN_RIGHTS" => {
+            Err(error) if concerns_content(&error) || error.problem().reason == reason::OWN_RIGHTS => {
                 report.lines[at].reject(refusal(&error, report.table));
             }
             Err(error) => report.stopped = report.stopped.take().or(Some(error)),

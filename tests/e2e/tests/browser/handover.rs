@@ -179,6 +179,7 @@ async fn a_register_is_scanned_together_handed_over_and_checked_off() {
     hand_over(&clerk).await;
     clerk.see("#lines .stands", "Возвращено в ведомство").await;
     clerk.click("#lines a").await;
+    clerk.tab("История").await;
     clerk.see("#history", "Реестр № 2: результат возвращён в ведомство").await;
     clerk.see("#history", "По реестру № 1").await;
     check_page(&clerk, "case-returned").await;

@@ -32,7 +32,7 @@ async fn has_one_menu_row(browser: &Browser) {
         const count = document.querySelector('#task-count');
         if (count) { count.textContent = 12; count.parentNode.hidden = false; }
         const boxes = items.map((one) => one.getBoundingClientRect());
-        return boxes.length > 10 && boxes.every((box) => box.top < 20 && box.right <= 1280)";
+        return boxes.length >= 10 && boxes.every((box) => box.top < 20 && box.right <= 1280)";
     browser.until("a menu of one row", script, Vec::new()).await;
 }
 
@@ -54,9 +54,11 @@ async fn check_layout(browser: &Browser) {
         const colour = (one) => getComputedStyle(one).backgroundColor;
         const filled = [...document.querySelectorAll('main :is(button, .button)')]
             .filter((one) => !['rgb(255, 255, 255)', 'rgba(0, 0, 0, 0)'].includes(colour(one)) && !one.matches(':hover:not(#next-step)'));
-        return scrollY === 0 && ['#applicants', '#history li', '#next-step', '[data-tabs]'].every(inView)
+        return scrollY === 0 && ['#applicants', '#summary', '#facts', '#next-step', '[data-tabs]'].every(inView)
             && filled.map((one) => one.id).join() === 'next-step'";
-    browser.until("one primary button, with the parties, history and tabs in view", script, Vec::new()).await;
+    browser
+        .until("one primary button, with the parties, the summary and tabs in view", script, Vec::new())
+        .await;
     browser.tab("Бланки").await;
     browser.client.refresh().await.expect("the page");
     browser.see("#prints", "").await;
@@ -176,4 +178,40 @@ async fn an_overdue_case_survives_stray_clicks_and_goes_to_a_representative() {
     }
     browser.go(&format!("{home}/public/nowhere/at/all")).await;
     browser.see("#way-out[href='/public']", "").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_work_list_shows_fourteen_rows_and_a_complaint_survives_a_reload() {
+    let cluster = super::centre(1).await;
+    queue::wait_level(&cluster).await;
+    for visitor in 0..15 {
+        let id = cluster.officer().open(visitor).await.unwrap();
+        cluster
+            .officer()
+            .step(&id, proto::advance_case_request::Step::Accept(Default::default()))
+            .await
+            .unwrap();
+    }
+    let (home, browser) = (home(&cluster, 1), Browser::open().await);
+    browser.go(&format!("{home}/sign-in")).await;
+    for (switch, title) in [("English", "Sign in"), ("По-русски", "Вход")] {
+        browser.press(switch).await;
+        browser.see("main h1", title).await;
+    }
+    browser.sign_in(&home, people::OFFICER).await;
+    has_one_menu_row(&browser).await;
+    browser.menu("/cases").await;
+    let script =
+        "return document.querySelectorAll('table.work tbody tr')[13]?.getBoundingClientRect().bottom <= 1024";
+    browser.until("14 rows in 1,024 pixels", script, Vec::new()).await;
+
+    let text_is = "return document.querySelector('#text')?.value === arguments[0]";
+    browser.go(&format!("{home}/complaints/new")).await;
+    browser.fill("text", "Долго ждала").await;
+    browser.client.refresh().await.expect("the page");
+    browser.until("the typed text", text_is, vec![json!("Долго ждала")]).await;
+    browser.menu("/complaints").await;
+    browser.press("Записать жалобу").await;
+    browser.until("an empty form for the next visitor", text_is, vec![json!("")]).await;
+    browser.until("no stored text", "return !sessionStorage.getItem('changed')", Vec::new()).await;
 }

@@ -241,13 +241,14 @@ impl Scene {
         clerk.is_accessible().await;
         clerk.press("Открыть дело").await;
         clerk.see("h1", number).await;
+        clerk.tab("История").await;
         clerk.see("#history .waits", "неполная").await;
         clerk.see("#history li", "Документы приняты").await;
         clerk.is_accessible().await;
         clerk.press("Дела").await;
         clerk.fill("find", "Нездешняя").await;
         clerk.see("#only-open", "только открытые дела").await;
-        clerk.press("Жалобы").await;
+        clerk.menu("/complaints").await;
         clerk.see("#line-needed", "связь").await;
         clerk.is_accessible().await;
         let elsewhere = clerk.client.execute("return others()", Vec::new()).await.expect("a page");
@@ -386,6 +387,7 @@ impl Scene {
         let done = head.text(".task small").await;
         head.press(number).await;
         head.see("h1 .state", "Принято").await;
+        head.tab("История").await;
         head.see("#history time", done.split(',').next().unwrap_or_default()).await;
 
         clerk.fill("note", "Ведомство дело примет").await;
@@ -413,7 +415,8 @@ impl Scene {
         self.kiosk.see("main", "подойдите к сотруднику").await;
 
         centre.sign_in(&pages, ADMIN).await;
-        centre.menu("/admin/machines").await;
+        centre.menu("/admin/offices").await;
+        centre.press("Серверы офисов").await;
         centre.press("Тихая улица").await;
         centre.press("Принять его дела и записи").await;
         centre.is_accessible().await;

@@ -15,7 +15,7 @@ async fn one_application_is_completed_and_sent_and_another_is_refused() {
     let portal = cluster.desk("portal", "region");
     let (fixed, refused) = (portal.open(5).await.expect("a case"), portal.open(6).await.expect("a case"));
     let link = |list: &str, case: &str| format!("{list} [href='/cases/{case}']");
-    clerk.press("Входящие").await;
+    clerk.menu("/inbox").await;
     clerk.click(&link("#due", &fixed)).await;
     clerk.press("Запросить документы").await;
     clerk.fill("what", "Договор дарения");

@@ -19,9 +19,11 @@ mod region;
 mod registers;
 mod requests;
 mod roles;
+mod routine;
 mod rules;
 mod text_codes;
 mod work;
+mod workspace;
 
 use crate::support::centre::{case_of_receipt, centre, centre_with};
 use okno_client::v1;

@@ -12,7 +12,7 @@ use axum::{
     extract::{DefaultBodyLimit, State},
     routing::post,
 };
-use okno_client::{Call, Client, v1};
+use okno_client::{Call, Client, reason, v1};
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{
     net::TcpListener,
@@ -65,9 +65,9 @@ impl Menu {
             .inspect_err(|_| tracing::warn!("the cluster did not answer in time"))
             .map_err(|_| away())?;
         answer.map(|answer| answer.response).map_err(|error| match error.reason() {
-            "RECEIPT_UNKNOWN" => ("again", Speech::of("wrong")),
-            "TRIES_EXHAUSTED" => ("stop", Speech::of("too-many")),
-            "FIELD_INVALID" if error.problem().details.contains_key("caller.phone") => {
+            reason::RECEIPT_UNKNOWN => ("again", Speech::of("wrong")),
+            reason::TRIES_EXHAUSTED => ("stop", Speech::of("too-many")),
+            reason::FIELD_INVALID if error.problem().details.contains_key("caller.phone") => {
                 ("again", Speech::of("hidden"))
             }
             _ => {

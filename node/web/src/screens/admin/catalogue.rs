@@ -29,7 +29,7 @@ pub fn routes() -> Pages {
 }
 
 /// Returns the production calendar (working days and holidays) of a year, or `None` if it is not loaded.
-async fn calendar(admin: &SignedIn, year: i32, region: &str) -> PageResult<Option<v1::Calendar>> {
+pub async fn calendar(admin: &SignedIn, year: i32, region: &str) -> PageResult<Option<v1::Calendar>> {
     let request = v1::GetCalendarRequest { year, region: region.to_owned(), ..Default::default() };
     match admin.call(request).await {
         Ok(found) => Ok(found.calendar),
@@ -64,6 +64,7 @@ async fn show(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Markup> {
                 Some(calendar) => p { (year) ": " (calendar.working_days) " " (l.t("рабочих дней", "working days")) @if !calendar.provisional.is_empty() { ", " (l.t("предварительно: ", "provisional: ")) (calendar.provisional) } },
             }
         }
+        p { a href="/admin/calendar" { (l.t("Внести или изменить календарь", "Enter or change a calendar")) } }
         h2 { (l.t("Услуги", "Services")) " " span.count { (services.len()) } }
         p { a href="/services" { (l.t("Найти, изменить или добавить услугу", "Find, change or add a service")) } }
     };
@@ -71,9 +72,26 @@ async fn show(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Markup> {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct File {
-    path: String,
-    text: String,
+pub struct File {
+    pub path: String,
+    pub text: String,
+    /// The digest of the stored calendars that the file replaces, at the time of its preview.
+    #[serde(default)]
+    pub seen: String,
+}
+
+/// Returns the digest of the stored calendars that a file would replace, unless it changes none.
+async fn replaced(admin: &SignedIn, file: &File) -> PageResult<Option<String>> {
+    let mut own = difference::records(&file.text).unwrap_or_default();
+    own.retain(|(kind, _)| *kind == "calendar");
+    if own.is_empty() {
+        return Ok(None);
+    }
+    let changes = Vec::from_iter(
+        compare_records(admin, &own, &Default::default()).await?.into_iter().map(|entry| entry.lines),
+    );
+    let is_same = changes.iter().all(|lines| lines.as_ref().is_some_and(Vec::is_empty));
+    Ok((!is_same).then(|| forms::digest(format!("{changes:?}"))))
 }
 
 /// Reads the request id and the uploaded files from a multipart form.
@@ -99,7 +117,7 @@ async fn read_upload(l: Language, mut form: Multipart) -> PageResult<(String, Ve
         match (name.as_str(), path) {
             ("request", _) => request = text,
             ("confirm", _) => confirm = true,
-            ("files", Some(path)) if !path.is_empty() => files.push(File { path, text }),
+            ("files", Some(path)) if !path.is_empty() => files.push(File { path, text, seen: String::new() }),
             // The preview page resubmits the files as JSON.
             ("files", None) => files = serde_json::from_str(&text).map_err(|_| PageError::not_found(l))?,
             _ => {}
@@ -189,10 +207,17 @@ async fn compare_records(
 }
 
 async fn check(admin: SignedIn, form: Multipart) -> PageResult<Markup> {
+    preview(&admin, read_upload(admin.l, form).await?.1).await
+}
+
+/// Shows what loading the files would change, and offers to load them.
+pub async fn preview(admin: &SignedIn, mut files: Vec<File>) -> PageResult<Markup> {
+    for file in &mut files {
+        file.seen = replaced(admin, file).await?.unwrap_or_default();
+    }
     let l = admin.l;
-    let (_, files, _) = read_upload(l, form).await?;
     let services = names::service_titles(&admin.visit).await?;
-    let entries = compare_records(&admin, &records(l, &files)?, &services).await?;
+    let entries = compare_records(admin, &records(l, &files)?, &services).await?;
     let sent =
         files.iter().map(|file| v1::CatalogueFile { path: file.path.clone(), text: file.text.clone() });
     let checked = admin
@@ -200,7 +225,7 @@ async fn check(admin: SignedIn, form: Multipart) -> PageResult<Markup> {
         .await
         .map_err(|error| with_problems(l, error))?;
     let closing: Vec<&Entry> = entries.iter().filter(|entry| entry.closes).collect();
-    let waiting = waiting(&admin, &closing).await?;
+    let waiting = waiting(admin, &closing).await?;
     let left: Vec<_> = services
         .iter()
         .filter(|(code, _)| !entries.iter().any(|entry| entry.kind == "service" && entry.code == **code))
@@ -283,6 +308,11 @@ async fn waiting(admin: &SignedIn, closing: &[&Entry]) -> PageResult<Vec<String>
 async fn load(admin: SignedIn, form: Multipart) -> PageResult {
     let l = admin.l;
     let (request, files, confirm) = read_upload(l, form).await?;
+    for file in files.iter().filter(|file| !file.seen.is_empty()) {
+        if let Some(now) = replaced(&admin, file).await? {
+            forms::expect_seen(l, &file.seen, &now)?;
+        }
+    }
     let files =
         files.into_iter().map(|file| v1::CatalogueFile { path: file.path, text: file.text }).collect();
     let request = v1::LoadCatalogueRequest { meta: forms::meta(&request, 0), files, confirm };

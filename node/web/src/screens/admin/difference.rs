@@ -16,6 +16,7 @@ fn label(properties: &[Property], key: &str) -> Option<&'static str> {
 pub fn key_label(l: Language, key: &str) -> String {
     let word = |part: &str| match (l, part) {
         (Language::English, _) => None,
+        (_, "short") if key == "short" => Some("сокращённые дни"),
         (_, "short") => Some("кратко"),
         (_, "form") if key.starts_with("form") => Some("заявление"),
         (_, "fields") => Some("поля"),
@@ -25,6 +26,7 @@ pub fn key_label(l: Language, key: &str) -> String {
         (_, "choices") => Some("варианты"),
         (_, "holidays") => Some("праздники"),
         (_, "moved") => Some("переносы"),
+        (_, "agreement") => Some("соглашение"),
         (_, "to") => Some("на"),
         (_, "provisional") => Some("предварительно"),
         _ => label(SERVICE, part),

@@ -1,5 +1,7 @@
 //! The administrator's pages: people, offices, queue settings, the catalogue, devices and the cluster.
 
+mod agreements;
+mod calendar;
 mod catalogue;
 mod cluster;
 mod devices;
@@ -7,11 +9,13 @@ mod difference;
 pub mod fields;
 pub(super) mod grants;
 mod import;
+mod notices;
 mod office_servers;
 mod offices;
 mod people;
 mod queue;
 mod queue_form;
+mod records;
 mod scanner;
 mod secret;
 mod signatory;
@@ -32,6 +36,9 @@ pub fn routes() -> Pages {
         .merge(scanner::routes())
         .merge(queue::routes())
         .merge(catalogue::routes())
+        .merge(calendar::routes())
+        .merge(agreements::routes())
+        .merge(notices::routes())
         .merge(import::routes())
         .merge(templates::routes())
         .merge(devices::routes())
@@ -64,6 +71,27 @@ impl SignedIn {
 
     fn page(&self, title: &str, content: Markup) -> Markup {
         page::full(self, title, content)
+    }
+
+    /// Renders a page of an office's section, with the tabs that lead to its other pages.
+    fn office_page(&self, office: &v1::Office, content: Markup) -> Markup {
+        let l = self.l;
+        let tabs = [
+            (
+                "/admin/offices/one",
+                "code",
+                l.t("Окна, устройства и реквизиты", "Windows, devices and details"),
+            ),
+            ("/admin/queue", "office", l.t("Часы работы и очередь", "Opening hours and the queue")),
+            ("/admin/machines/one", "office", l.t("Офисный сервер", "Office machine")),
+        ];
+        self.page(&office.name, html! {
+            h1 { (office.name) }
+            nav.tabs aria-label=(l.t("Страницы офиса", "The office's pages")) { @for (path, key, title) in tabs {
+                a href=(url_with(path, &[(key, &office.code)])) aria-current=[self.visit.path.starts_with(path).then_some("page")] { (title) }
+            } }
+            (content)
+        })
     }
 
     /// Renders a confirmation page for a change that would affect visitors. Nothing has been changed yet:

@@ -61,10 +61,7 @@ async fn office(admin: &SignedIn, fields: &Posted) -> PageResult<v1::Office> {
 async fn one(admin: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
     let (l, office) = (admin.l, office(&admin, &query).await?);
     let (servers, offset) = (office_server::of(&admin, &office.code).await?, office.utc_offset_minutes);
-    let title = l.t("Офисный сервер", "Office machine");
     let content = html! {
-        h1 { (title) " · " (office.name) }
-        p.subject { a href="/admin/machines" { (l.t("← Все офисы", "← All offices")) } }
         section.panel {
             (office_server::facts(l, &servers, offset))
             (invite_form(l, &office.code, &servers))
@@ -87,7 +84,7 @@ async fn one(admin: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup>
             }
         }
     };
-    Ok(admin.page(title, content))
+    Ok(admin.office_page(&office, content))
 }
 
 fn invite_form(l: Language, office: &str, servers: &v1::OfficeMachines) -> Markup {

@@ -38,14 +38,16 @@ async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Markup> {
     let content = html! {
         h1 { (l.t("Офисы и окна", "Offices and windows")) }
         (done.note(l))
-        div.bar { (filter_box(l, "#offices")) a.button href="/admin/offices/add" { (l.t("Добавить офис", "Add an office")) } }
+        div.bar { (filter_box(l, "#offices"))
+            a href="/admin/devices" { (l.t("Устройства", "Devices")) } a href="/admin/machines" { (l.t("Серверы офисов", "Office machines")) }
+            a.button href="/admin/offices/add" { (l.t("Добавить офис", "Add an office")) } }
         table {
             (columns(l, &[
                 Column::Text("Офис", "Office"), Column::Text("Адрес", "Address"), Column::Text("Код", "Code"),
                 Column::Text("Терминалы", "Kiosks"),
             ]))
             tbody #offices { @for office in offices.iter() {
-                tr { th scope="row" { a href=(address(&office.code)) { (office.name) } } td { @if office.successor.is_empty() { (office.address) } @else { (l.t("Закрыт, преемник: ", "Closed, successor: ")) (office.successor) } } td { (office.code) } td { (office.kiosks.join(", ")) } }
+                tr { th scope="row" { a href=(address(&office.code)) { (office.name) } } td { @if office.successor.is_empty() { (office.address) } @else { (l.t("Закрыт, преемник: ", "Closed, successor: ")) (offices.iter().find(|one| one.code == office.successor).map_or(&office.successor, |one| &one.name)) } } td { (office.code) } td { (office.kiosks.join(", ")) } }
             } }
         }
     };
@@ -283,9 +285,7 @@ async fn one(admin: SignedIn, Query(code): Query<Code>, Query(done): Query<Done>
     let (office, at) = read(&admin, &code.code).await?;
     let accounts = every!(admin.call, ListAccountsRequest {}, accounts);
     let content = html! {
-        h1 { (office.name) }
         (done.note(l))
-        p { a href=(format!("/admin/queue?office={}", office.code)) { (l.t("Часы работы и очередь", "Opening hours and the queue")) } }
         h2 { (l.t("Окна", "Windows")) }
         (windows::table(&admin, &office, &at, &accounts).await?)
         h2 { (l.t("Терминалы и табло", "Kiosks and boards")) }
@@ -306,7 +306,7 @@ async fn one(admin: SignedIn, Query(code): Query<Code>, Query(done): Query<Done>
             }
         }
     };
-    Ok(admin.page(&office.name, content))
+    Ok(admin.office_page(&office, content))
 }
 
 async fn save(admin: SignedIn, fields: Posted) -> PageResult {

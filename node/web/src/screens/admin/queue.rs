@@ -40,18 +40,12 @@ pub async fn affected_bookings(
     change: v1::ListBookingsRequest,
 ) -> PageResult<String> {
     let query = async |change: v1::ListBookingsRequest| {
-        let mut request =
+        let request =
             v1::ListBookingsRequest { office: office.to_owned(), hindered: true, page_size: 500, ..change };
-        let mut all = BTreeSet::new();
-        loop {
-            let answer = admin.put(request.clone()).await?;
-            let named = answer.bookings.into_iter().filter_map(|booking| booking.booking);
-            all.extend(named.map(|booking| (booking.day, booking.code)));
-            if answer.next_page_token.is_empty() {
-                return PageResult::Ok(all);
-            }
-            request.page_token = answer.next_page_token;
-        }
+        let all = okno_client::pager::Pager::new(request).all(|request| admin.put(request)).await?;
+        PageResult::Ok(BTreeSet::from_iter(
+            all.into_iter().filter_map(|one| one.booking).map(|one| (one.day, one.code)),
+        ))
     };
     let (then, now) = (query(change).await?, query(Default::default()).await?);
     let mut days: BTreeMap<&str, usize> = BTreeMap::new();
@@ -87,16 +81,8 @@ async fn show(
         services.sort_by_key(|service| (!own.contains(&service.code), !service.parent.is_empty()));
         services.truncate(SERVICES_MAX);
     }
-    let names = offices.iter().map(|office| (office.code.as_str(), office.name.as_str()));
     let content = html! {
-        h1 { (l.t("Очередь", "Queue")) " · " (office.name) }
         (done.note(l))
-        @if offices.len() > 1 {
-            form.inline method="get" action="/admin/queue" {
-                (choice("office", l.t("Другой офис", "Another office"), &office.code, names))
-                button.second { (l.t("Показать", "Show")) }
-            }
-        }
         @if found > SERVICES_MAX || !query.find.is_empty() {
             form.inline method="get" action="/admin/queue#services" {
                 input type="hidden" name="office" value=(office.code);
@@ -113,7 +99,7 @@ async fn show(
             div.save { button data-next { (l.t("Сохранить всё", "Save all")) } }
         }
     };
-    Ok(admin.page(l.t("Очередь", "Queue"), content))
+    Ok(admin.office_page(office, content))
 }
 
 async fn save(admin: SignedIn, fields: Posted) -> PageResult {

@@ -109,7 +109,7 @@ fn period_fields(l: Language, form: &Posted) -> Markup {
 
 /// Renders a result, or the refusal of what was typed. The form stays on the page in both cases.
 fn result_or_refusal(l: Language, result: PageResult<Markup>) -> PageResult<Markup> {
-    match result.map_err(super::registers::attach_to_field) {
+    match result.map_err(PageError::placed) {
         Err(error) if !error.fields.is_empty() => {
             Ok(html! { @for text in error.fields.values() { (note(l, false, text)) } })
         }

@@ -36,7 +36,7 @@ pub fn parse(l: Language, form_json: &str, answers_json: &str) -> PageResult<(Fo
     Ok((parse_form(l, form_json)?, answers))
 }
 
-fn is_correctable(case: &v1::Case) -> bool {
+pub fn is_correctable(case: &v1::Case) -> bool {
     !case.blocked
         && (case.state() == CaseState::Draft
             || case.returned.is_some()

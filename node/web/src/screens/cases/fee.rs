@@ -12,7 +12,7 @@ pub fn routes() -> Pages {
     )
 }
 
-fn status(l: Language, status: FeeStatus) -> Markup {
+pub fn status(l: Language, status: FeeStatus) -> Markup {
     match status {
         FeeStatus::Due | FeeStatus::Unspecified => {
             html! { (Tag::Late.of(l.t("не оплачена", "not paid"))) }

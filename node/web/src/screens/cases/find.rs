@@ -33,12 +33,19 @@ enum SearchKind {
     Applicant,
     Phone,
     Name,
+    /// A cadastral number.
+    Object,
 }
 
 fn search_kinds(text: &str) -> Vec<SearchKind> {
     let digits = text.chars().filter(char::is_ascii_digit).count();
     let letters = text.chars().filter(|letter| letter.is_alphabetic()).count();
     match (letters, digits) {
+        _ if text.matches([':', 'Ж']).count() == 3
+            && okno_application::typed::cadastral_number(text).is_some() =>
+        {
+            vec![SearchKind::Object]
+        }
         (0, 10..=15) if text.contains(['+', '(']) => vec![SearchKind::Phone],
         (0, 7..=9) if text.contains('+') => vec![SearchKind::Phone],
         (0, 11..=15) => vec![SearchKind::Number, SearchKind::Applicant, SearchKind::Phone],
@@ -61,10 +68,28 @@ fn strip_label(text: &str) -> String {
     text.split_whitespace().filter(|word| !names(word)).collect::<Vec<_>>().join(" ")
 }
 
+/// Returns a name without the birth date that was added to it, or `None` if the text is no such pair.
+fn without_birth_date(text: &str) -> Option<String> {
+    let is_date = |word: &&str| {
+        let word = word.trim_matches(|letter: char| !letter.is_ascii_digit());
+        word.parse()
+            .map_or_else(|_| okno_text::date(word).is_some(), |year: u64| (1900..2100).contains(&year))
+    };
+    let words = text.split_whitespace().filter(|word| !["г.р.", "г.", "р.", "д.р.", "род."].contains(word));
+    let (dates, name): (Vec<_>, Vec<_>) = words.partition(is_date);
+    Some(name.join(" ")).filter(|name| dates.len() == 1 && search_kinds(name) == [SearchKind::Name])
+}
+
+/// Separates initials: `Образцова А.П.` → `Образцова А П`. In the Latin layout, a full stop is a letter.
+fn spaced(name: &str) -> String {
+    if name.is_ascii() { name.replace('/', " ") } else { name.replace(['.', ','], " ") }
+}
+
 fn filter(kind: SearchKind, office: &str, text: String) -> By {
     let office = office.to_owned();
     match kind {
         SearchKind::Number | SearchKind::OldNumber => By::Number(text),
+        SearchKind::Object => By::Object(text),
         SearchKind::Applicant => By::Applicant(text),
         SearchKind::Phone => By::Phone(v1::case_filter::TextFilter { office, text }),
         SearchKind::Name => By::Name(v1::case_filter::TextFilter { office, text }),
@@ -88,6 +113,10 @@ pub struct SearchResults {
     erased: bool,
     /// The text with which the search can be repeated in all offices. It is empty after such a search.
     wider: String,
+    /// The names that the cluster suggests for one that it does not know.
+    similar: Vec<String>,
+    /// True if the cases match only a corrected text.
+    pub inexact: bool,
 }
 
 /// The number of responses, of 20 cases each, that an applicant's history in the region shows.
@@ -119,10 +148,10 @@ async fn list(signed: &SignedIn, area: Area, by: By) -> PageResult<SearchResults
     for _ in 0..PAGES_MAX {
         let page_size = u32::try_from(most - found.cases.len()).unwrap_or(u32::MAX).min(RESULTS_MAX);
         let request =
-            v1::ListCasesRequest { filter: filter.clone(), page_size, page_token, ..Default::default() };
+            v1::ListCasesRequest { filter: filter.clone(), page_size, page_token, suggest: true, read: None };
         let page = signed.call(request).await?;
         found.cases.extend(page.cases);
-        page_token = page.next_page_token;
+        (page_token, found.similar) = (page.next_page_token, page.similar_names);
         (found.more, found.erased) = (!page_token.is_empty(), !page.erased_id.is_empty());
         if !found.more || found.cases.len() >= most {
             break;
@@ -135,7 +164,27 @@ pub async fn find(signed: &SignedIn, text: &str) -> PageResult<SearchResults> {
     find_in(signed, Area::Office, text).await
 }
 
+/// Searches for the text as it was typed, and if that finds nothing, for what it may mean.
 pub async fn find_in(signed: &SignedIn, area: Area, typed: &str) -> PageResult<SearchResults> {
+    let mut found = find_exactly(signed, area, typed).await?;
+    let undated = without_birth_date(typed);
+    let name = spaced(undated.as_deref().unwrap_or(typed));
+    if found.cases.is_empty() && name != typed && search_kinds(&name) == [SearchKind::Name] {
+        found = SearchResults { inexact: undated.is_some(), ..find_exactly(signed, area, &name).await? };
+    }
+    if found.cases.is_empty() {
+        for name in std::mem::take(&mut found.similar) {
+            let mut other = find_exactly(signed, area, &name).await?;
+            other.cases.retain(|case| found.cases.iter().all(|known| known.case_id != case.case_id));
+            found.cases.extend(other.cases);
+            found.errors.extend(other.errors);
+            (found.inexact, found.more) = (true, found.more || other.more);
+        }
+    }
+    Ok(found)
+}
+
+async fn find_exactly(signed: &SignedIn, area: Area, typed: &str) -> PageResult<SearchResults> {
     // The director has no office, and searches by name or telephone need one.
     let numbers_only = signed.is(Role::Director);
     let office = if numbers_only { "" } else { signed.office()?.code.as_str() };
@@ -159,6 +208,7 @@ pub async fn find_in(signed: &SignedIn, area: Area, typed: &str) -> PageResult<S
             Ok(page) => {
                 found.erased |= page.erased;
                 found.more |= page.more;
+                found.similar.extend(page.similar);
                 found.exact |=
                     matches!(kind, SearchKind::Number | SearchKind::OldNumber) && !page.cases.is_empty();
                 found.cases.extend(page.cases.into_iter().filter(|case| known.insert(case.case_id.clone())));
@@ -184,6 +234,9 @@ impl SearchResults {
             *kind == SearchKind::Number && error.is(reason::FIELD_INVALID)
         };
         html! {
+            @if self.inexact && !self.cases.is_empty() {
+                (note(l, false, l.t("Показаны похожие: сверьте имя и дату рождения с документом.", "These are similar: compare the name and the birth date with the document.")))
+            }
             @if self.too_short {
                 (empty_message(l.t("Введите две буквы фамилии или номер целиком", "Type two letters of the last name, or a whole number")))
             } @else if self.offline {
@@ -229,8 +282,8 @@ pub fn list_unavailable(l: Language, error: &PageError) -> Markup {
 
 pub const fn search_label(l: Language) -> &'static str {
     l.t(
-        "Номер дела, СНИЛС, ИНН, паспорт, телефон или фамилия",
-        "Number of the case, СНИЛС, ИНН, passport, telephone or last name",
+        "Номер дела или объекта, СНИЛС, ИНН, паспорт, телефон или фамилия",
+        "Number of the case or object, СНИЛС, ИНН, passport, telephone or last name",
     )
 }
 

@@ -56,7 +56,8 @@ async fn show(
         let found = find(&signed, typed).await?;
         let ready: Vec<_> = found.cases.iter().filter(|one| is_ready(one.state())).collect();
         match (&ready[..], &found.cases[..]) {
-            _ if ask.open.is_empty() => {}
+            // A similar name may be another person's.
+            _ if ask.open.is_empty() || found.inexact => {}
             // Exactly one matching case is ready, so go straight to handing it out.
             ([one], _) => return Ok(Redirect::to(&format!("/handing-out/{}", one.case_id)).into_response()),
             ([], [one]) if found.exact => {

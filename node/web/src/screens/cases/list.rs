@@ -22,6 +22,8 @@ pub fn routes() -> Pages {
 #[serde(default)]
 pub struct ListQuery {
     pub find: String,
+    /// The text of the header's search, which is always sent with Enter.
+    pub sought: String,
     /// A flag sent when the user presses Enter. It makes a full case number open that case.
     pub open: String,
     /// The page token.
@@ -30,20 +32,21 @@ pub struct ListQuery {
 
 async fn show(signed: SignedIn, Query(filter): Query<Filter>, Form(query): Form<ListQuery>) -> PageResult {
     let l = signed.l;
-    let typed = query.find.trim();
+    let typed = if query.sought.is_empty() { query.find.trim() } else { query.sought.trim() };
     let body = if typed.is_empty() {
         work::filtered(&signed, filter, &query.page).await?
     } else {
         let found = find(&signed, typed).await?;
-        if let ([case], true, false) = (found.cases.as_slice(), found.exact, query.open.is_empty()) {
+        if let ([case], true, false) =
+            (found.cases.as_slice(), found.exact, query.open.is_empty() && query.sought.is_empty())
+        {
             return Ok(Redirect::to(&format!("/cases/{}", case.case_id)).into_response());
         }
         results(&signed, &found).await?
     };
     let title = l.t("Дела", "Cases");
     let content = html! {
-        h1 { (title) }
-        (search_box(l, "/cases", typed))
+        div.headline { h1 { (title) } (search_box(l, "/cases", typed)) }
         @if signed.is(Role::Director) {
             p.subject { (l.t("По фамилии и телефону дела ищут только сотрудники офисов.", "Only the staff of offices search by name and telephone.")) }
         }

@@ -21,6 +21,7 @@ mod recipient;
 mod remarks;
 mod step_forms;
 mod steps;
+mod summary;
 
 pub use page::title;
 

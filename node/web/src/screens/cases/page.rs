@@ -1,4 +1,4 @@
-//! The page of a single case: the parties, the history and the next step on top, and the rest in tabs.
+//! The page of a single case: the parties, the summary and the next step on top, and the rest in tabs.
 
 use super::{
     answers, case, catalogue::Catalogue, documents, fee, history, internal, list::due, offset, parties,
@@ -17,7 +17,7 @@ use crate::{
         tabs::{Tab, tabs},
     },
 };
-use okno_client::v1::{CaseOutcome, CaseState, FeeStatus, Route};
+use okno_client::v1::{CaseOutcome, CaseState, Route};
 use std::collections::BTreeMap;
 
 pub fn routes() -> Pages {
@@ -59,7 +59,7 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
     name_outsiders(&signed, events.as_deref().unwrap_or_default(), &mut people).await;
     let offset =
         if editable { offset(&signed, &case.office) } else { names::region_offset(&signed.visit).await? };
-    let panels = match editable {
+    let mut panels = match editable {
         true if case.blocked => Panels {
             next: html! { (steps::section(&signed, &case, &catalogue, &html! {})) (super::papers::section(&signed, &case)) },
             ..reading_panels(&signed, &case, &catalogue, &people, offset).await
@@ -73,6 +73,12 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
     let title = title(l, &case);
     let partial = events.is_none();
     let events = events.unwrap_or_else(|| history::of_steps(&case));
+    let content = history::section(l, &case, &events, &catalogue, &people, offset, partial);
+    panels.tabs.push(Tab { id: "history", title: l.t("История", "History"), content });
+    // Without their names, offices are shown by their codes.
+    let offices = crate::screens::directory::all_offices(&signed)
+        .await
+        .unwrap_or_else(|_| signed.me.works_in[..].into());
     let content = html! {
         h1 { (title) " " span.state data-state=(i32::from(case.state())) { (state) } }
         p.subject { (if case.service_name.is_empty() { &case.service } else { &case.service_name }) }
@@ -87,9 +93,7 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
                     }
                 }
                 (parties::summary(l, &case, &catalogue, time::today(offset), editable))
-                div.events tabindex="0" role="group" aria-label=(l.t("История", "History")) {
-                    (history::section(l, &case, &events, &catalogue, &people, offset, partial))
-                }
+                (super::summary::section(l, &case, &offices))
             }
             (tabs(l.t("Разделы дела", "Parts of the case"), &panels.tabs))
         }
@@ -247,9 +251,9 @@ fn receipts(l: Language, case: &v1::Case) -> Markup {
     }
 }
 
-/// Renders the warnings at the top of the page, such as missing documents or expired periods.
+/// Renders the warnings at the top of the page, such as a block or expired periods.
 fn warnings(l: Language, case: &v1::Case, offset: i32) -> Markup {
-    let (missing, owed) = (documents::missing(l, case), case.obligations.clone().unwrap_or_default());
+    let owed = case.obligations.clone().unwrap_or_default();
     let today = time::today(offset).to_string();
     html! {
         @if let Some(returned) = &case.returned { (note(l, false, &format!("{} {}", l.t("Ведомство вернуло дело на исправление:", "The authority returned the case for correction:"), returned.reason))) }
@@ -257,12 +261,9 @@ fn warnings(l: Language, case: &v1::Case, offset: i32) -> Markup {
         @if case.consent_withdrawn { (note(l, false, l.t("Согласие на обработку данных отозвано: уведомления по прежним адресам не отправляются", "Consent to processing was withdrawn: no notice goes to the earlier addresses"))) }
         @if case.suspension_over { (note(l, false, l.t("Срок приостановления истёк: возобновите дело или внесите отказ", "The suspension is over: resume the case or enter the refusal"))) }
         @if case.storage_over { (note(l, false, l.t("Срок хранения результата истёк", "The result was kept for its term"))) }
-        @if !missing.is_empty() { (note(l, false, &format!("{} {}", l.t("Не хватает документов:", "Documents are missing:"), missing.join(", ")))) }
-        @if !owed.documents_due.is_empty() { p { (l.t("Донести до ", "To bring by ")) strong { (time::day(&owed.documents_due)) } } }
         @if !owed.awaited_requests.is_empty() && !case.blocked {
             p.note { (l.t("Нужен ответ на запрос: ", "A request must be answered: ")) @for kind in &owed.awaited_requests { a href={ "/cases/" (case.case_id) "/ask/" (kind) "/0" } { (kind) } " " } }
         }
-        @if owed.papers.iter().any(|one| one.due) { p.note { a href="#papers" { (l.t("Есть документы, которые нужно вернуть или дослать", "Some papers must be returned or sent")) } } }
         @if case.annulled && !case.blocked {
             @let fields = html! { input type="hidden" name="case" value=(case.case_id); input type="hidden" name="moving" value="true"; };
             (crate::ui::parts::action_form("/reception/again", l.t("Перенести участников, сканы и оплату в верную услугу", "Move the parties, scans and payment to the right service"), "", "second", fields))
@@ -316,7 +317,6 @@ fn facts(
             @if !case.reason.is_empty() { dt { (l.t("Причина", "Reason")) } dd { (case.reason) } }
             @if !case.received_by.is_empty() { dt { (l.t("Кто получил", "Received by")) } dd { (case.received_by) } }
             dt { (l.t("Ведёт", "Officer")) } dd #officer { @if case.officer.is_empty() { (l.t("никто", "nobody")) } @else { (name(&case.officer)) } }
-            @if case.fee.as_ref().is_some_and(|fee| fee.status() == FeeStatus::Due) && documents::accepts_documents(case.state()) { dt { (l.t("Пошлина", "Fee")) } dd { (Tag::Late.of(l.t("не оплачена", "not paid"))) } }
             @if !case.old_number.is_empty() { dt { (l.t("Прежний номер", "Former number")) } dd #old-number { (case.old_number) } }
             @if !case.note.is_empty() { dt { (l.t("Заметка", "Note")) } dd { (case.note) } }
         }

@@ -15,7 +15,7 @@ pub fn routes() -> Pages {
         .route("/cases/{id}/papers/act", CLERKS, crate::routing::get(act))
 }
 
-fn place(l: Language, holder: PaperHolder) -> &'static str {
+pub fn place(l: Language, holder: PaperHolder) -> &'static str {
     match holder {
         PaperHolder::Centre => l.t("в МФЦ", "in the centre"),
         PaperHolder::Courier => l.t("в пути между офисами", "on the way between offices"),

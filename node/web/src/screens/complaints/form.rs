@@ -1,37 +1,26 @@
 //! The form that records a complaint or corrects one.
 
-use super::{GROUNDS, Outcome, RESPONDENTS, drop_down, load, to_numbered_page};
+use super::{GROUNDS, Outcome, RESPONDENTS, load, options, to_numbered_page};
 use crate::{
     prelude::*,
-    screens::{
-        cases,
-        reception::people,
-        registers::{attach_to_field, text_area},
-    },
+    screens::{cases, reception::people},
 };
 use okno_client::v1::case_filter::By;
 use uuid::Uuid;
 
-/// Renders the fields of a complaint. Once it has ended, only those of the complainant remain.
-fn fields(signed: &SignedIn, one: &v1::Complaint) -> Markup {
-    let l = signed.l;
-    let line = |name, label, value, hint| field(Field { name, label, value, hint, ..Field::default() });
-    let day = time::day(&one.registered_on);
-    html! {
-        (request())
-        (field(Field { name: "complainant", label: l.t("Кто жалуется", "Who complains"), value: &one.complainant, hint: l.t("ФИО или название организации", "A person's or an organisation's name"), required: true, focus: true, ..Field::default() }))
-        (line("contact", l.t("Куда ответить", "Where to answer"), one.contact.as_str(), l.t("Почтовый адрес, электронная почта, телефон", "Address, e-mail, telephone")))
-        @if one.outcome() == Outcome::Unspecified {
-            (drop_down(l, "ground", l.t("На что", "About"), one.ground, &GROUNDS))
-            @if signed.has_editions() { (drop_down(l, "respondent", l.t("На кого", "Against"), one.respondent, &RESPONDENTS)) }
-            (line("against", l.t("Фамилия сотрудника или название органа", "The employee's surname or the body's name"), &one.against, l.t("Названный здесь сотрудник эту жалобу не увидит", "An employee who is named here will not see the complaint")))
-            (text_area("text", l.t("Суть жалобы", "The complaint"), &one.text, 6))
-            div.row {
-                (field(Field { name: "case", label: l.t("Номер дела, если есть", "Number of the case, if any"), value: &one.case_number, digits: true, ..Field::default() }))
-                (line("registered_on", l.t("День регистрации", "Day of registration"), &day, l.t("Если не сегодня", "Unless it is today")))
-            }
-        }
-    }
+/// Declares the fields of a complaint. Once it has ended, only those of the complainant remain.
+fn fields(signed: &SignedIn, is_open: bool) -> Inputs<v1::RecordComplaintRequest> {
+    inputs! { signed.l, v1::RecordComplaintRequest {
+        complainant: Control::Line.label("Кто жалуется", "Who complains").hint("ФИО или название организации", "A person's or an organisation's name").required(),
+        contact: Control::Line.label("Куда ответить", "Where to answer").hint("Почтовый адрес, электронная почта, телефон", "Address, e-mail, telephone"),
+        ground: Control::One(options(signed.l, &GROUNDS)).label("На что", "About").only_if(is_open),
+        respondent: Control::One(options(signed.l, &RESPONDENTS)).label("На кого", "Against").only_if(is_open && signed.has_editions()),
+        against: Control::Line.label("Фамилия сотрудника или название органа", "The employee's surname or the body's name")
+            .hint("Названный здесь сотрудник эту жалобу не увидит", "An employee who is named here will not see the complaint").only_if(is_open),
+        text: Control::Rows(6).label("Суть жалобы", "The complaint").required().only_if(is_open),
+        case: Control::Digits.label("Номер дела, если есть", "Number of the case, if any").only_if(is_open),
+        registered_on: Control::Day.label("День регистрации", "Day of registration").hint("Если не сегодня", "Unless it is today").only_if(is_open),
+    } }
 }
 
 /// Returns the name and contacts of the first applicant of the case with this number, if the user may read it.
@@ -54,14 +43,13 @@ pub async fn new(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Ma
     let (l, case_number) = (signed.l, query.text("case"));
     let (complainant, contact) = applicant_of(&signed, &case_number).await.unwrap_or_default();
     let title = l.t("Новая жалоба", "New complaint");
-    let content = html! {
-        h1 { (title) }
-        form.panel.slim #complaint method="post" action="/complaints" {
-            (fields(&signed, &v1::Complaint { complainant, contact, case_number, ..Default::default() }))
-            button { (l.t("Зарегистрировать", "Register")) }
-        }
-    };
-    Ok(page::full(&signed, title, content))
+    let values = v1::RecordComplaintRequest { complainant, contact, case: case_number, ..Default::default() };
+    let form = fields(&signed, true).form(
+        "/complaints",
+        values,
+        html! { button { (l.t("Зарегистрировать", "Register")) } },
+    );
+    Ok(page::full(&signed, title, html! { h1 { (title) } div.panel.slim #complaint data-start { (form) } }))
 }
 
 pub async fn record(signed: SignedIn, form: Posted) -> PageResult<Redirect> {
@@ -71,32 +59,43 @@ pub async fn record(signed: SignedIn, form: Posted) -> PageResult<Redirect> {
             .t("Выберите: от этого зависит, кто рассмотрит жалобу", "Choose one: it determines who decides");
         return Err(PageError::new(signed.l, "").with_field("respondent", text));
     }
-    let record = v1::RecordComplaintRequest {
-        meta: form.meta(),
-        office: signed.office()?.code.clone(),
-        complainant: form.text("complainant"),
-        contact: form.text("contact"),
-        ground: form.number("ground"),
-        against: form.text("against"),
-        text: form.text("text"),
-        case: form.text("case"),
-        registered_on: form.text("registered_on"),
-        respondent: form.number("respondent"),
-    };
-    let recorded = signed.call(record).await.map_err(attach_to_field)?;
+    let record = v1::RecordComplaintRequest { office: signed.office()?.code.clone(), ..Default::default() };
+    let recorded = fields(&signed, true).send(&signed, &form, record).await?;
     Ok(to_numbered_page(recorded.complaint_id, &recorded.number))
 }
 
 pub async fn edit(signed: SignedIn, Path(id): Path<Uuid>) -> PageResult<Markup> {
     let (l, (one, corrections)) = (signed.l, load(&signed, id).await?);
     let title = format!("{} № {}", l.t("Исправление жалобы", "Correcting complaint"), one.number);
+    let v1::Complaint {
+        complainant,
+        contact,
+        ground,
+        respondent,
+        against,
+        text,
+        case_number: case,
+        registered_on,
+        ..
+    } = one.clone();
+    let values = v1::RecordComplaintRequest {
+        complainant,
+        contact,
+        ground,
+        respondent,
+        against,
+        text,
+        case,
+        registered_on,
+        ..Default::default()
+    };
     let content = html! {
         h1 { (title) }
-        form.panel.slim #complaint method="post" action=(format!("/complaints/{id}/correct")) {
+        form.panel.slim #complaint method="post" action=(format!("/complaints/{id}/correct")) data-start data-keep {
             input type="hidden" name="seen" value=(corrections.len());
             input type="hidden" name="number" value=(one.number);
             input type="hidden" name="case_before" value=(one.case_number);
-            (fields(&signed, &one))
+            (request()) (fields(&signed, one.outcome() == Outcome::Unspecified).render(values))
             (field(Field { name: "reason", label: l.t("Причина исправления", "Reason for the correction"), hint: l.t("Прежняя запись останется в истории", "The earlier record stays in the history"), required: true, ..Field::default() }))
             div.onward {
                 button { (l.t("Сохранить исправление", "Save the correction")) }
@@ -108,7 +107,7 @@ pub async fn edit(signed: SignedIn, Path(id): Path<Uuid>) -> PageResult<Markup> 
 }
 
 pub async fn correct(signed: SignedIn, Path(id): Path<Uuid>, form: Posted) -> PageResult<Redirect> {
-    let sent = |name| form.has(name).then(|| form.text(name));
+    let sent = |name| form.has(name).then(|| form.get(name).replace("\r\n", "\n"));
     let correct = v1::CorrectComplaintRequest {
         meta: form.meta(),
         complaint_id: id.to_string(),
@@ -126,7 +125,7 @@ pub async fn correct(signed: SignedIn, Path(id): Path<Uuid>, form: Posted) -> Pa
     };
     // The number of corrections has no field that could show its refusal.
     let placed = |error: PageError| {
-        if error.details.contains_key("seen_corrections") { error } else { attach_to_field(error) }
+        if error.details.contains_key("seen_corrections") { error } else { error.placed() }
     };
     signed.call(correct).await.map_err(placed)?;
     Ok(to_numbered_page(id, form.get("number")))

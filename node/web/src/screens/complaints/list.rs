@@ -3,10 +3,7 @@
 use super::{GROUNDS, OUTCOMES, Outcome, due, label_of};
 use crate::{
     prelude::*,
-    screens::{
-        directory,
-        registers::{attach_to_field, next_page_link},
-    },
+    screens::{directory, registers::next_page_link},
 };
 
 /// Returns the offices whose complaints the user sees, and the code to ask for, which is empty for all of them.
@@ -89,7 +86,7 @@ pub async fn period(signed: SignedIn, Query(query): Query<Posted>) -> PageResult
         page_token,
         ..Default::default()
     };
-    let found = tokio::try_join!(signed.call(count), signed.call(list)).map_err(attach_to_field);
+    let found = tokio::try_join!(signed.call(count), signed.call(list)).map_err(PageError::placed);
     let wrong =
         |name: &str| found.as_ref().err().and_then(|error| error.fields.get(name)).map_or("", String::as_str);
     if let Err(error) = &found

@@ -94,25 +94,12 @@ fn label_of<T: PartialEq>(l: Language, all: &[(T, &'static str, &'static str)], 
     all.iter().find(|(one, ..)| one == value).map_or("", |(_, russian, english)| l.t(russian, english))
 }
 
-/// Renders a drop-down list of the given values, with `value` selected unless it is 0.
-fn drop_down<T: Copy + Into<i32>>(
-    l: Language,
-    name: &str,
-    label: &str,
-    value: i32,
-    all: &[(T, &'static str, &'static str)],
-) -> Markup {
-    let all: Vec<_> = all
+/// Returns the options of a drop-down list, which begins without a choice.
+fn options<T: Copy + Into<i32>>(l: Language, all: &[(T, &'static str, &'static str)]) -> forms::Options {
+    let all = all
         .iter()
-        .map(|(one, russian, english)| ((*one).into().to_string(), l.t(russian, english)))
-        .collect();
-    let none = [("", l.t("— выберите —", "— choose —"))];
-    choice(
-        name,
-        label,
-        &value.to_string(),
-        none.into_iter().chain(all.iter().map(|(value, text)| (value.as_str(), *text))),
-    )
+        .map(|(one, russian, english)| ((*one).into().to_string(), l.t(russian, english).to_owned()));
+    [(String::new(), l.t("— выберите —", "— choose —").to_owned())].into_iter().chain(all).collect()
 }
 
 /// Renders the term that the centre has to meet next, or the last one that it had.

@@ -7,7 +7,6 @@ use crate::{
         files::{self, UploadForm},
         names::{self, Names},
         prints,
-        registers::attach_to_field,
     },
 };
 use uuid::Uuid;
@@ -220,6 +219,6 @@ pub async fn remove_file(signed: SignedIn, Path(id): Path<Uuid>, form: Posted) -
         file: form.text("file"),
         reason: form.text("reason"),
     };
-    signed.call(remove).await.map_err(attach_to_field)?;
+    signed.call(remove).await.map_err(PageError::placed)?;
     Ok(to_page(id))
 }

@@ -56,6 +56,10 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
             @if case.revocable_step == 0 { p { (case.revoke_obstacle) "." } } @else {
                 p { a href=(path(case, "revoke")) { (revoke::title(l, case)) } }
             }
+            @if cases::documents::accepts_documents(case.state()) { p { a href={ "/cases/" (case.case_id) "/applicants" } { (l.t("Исправить сведения о заявителе", "Correct the applicant's details")) } } }
+            @if case.has_answers && cases::answers::is_correctable(case) { p { a href={ "/cases/" (case.case_id) "/application" } { (l.t("Исправить заявление", "Correct the application")) } } }
+            @if case.fee.is_some() { p { a href="#fee" { (l.t("Исправить платёж или льготу", "Correct a payment or the exemption")) } } }
+            @if case.ledger.as_ref().is_some_and(|ledger| ledger.result_returnable) { p { a href="#papers" { (l.t("Вернуть ведомству результат с ошибкой", "Return a misprinted result")) } } }
             @if is_undecided {
                 @match term::obstacle(signed, case) {
                     Some(obstacle) => p { (obstacle) },

@@ -69,7 +69,9 @@ pub async fn show(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageRe
     let office = signed.office()?;
     let offset = office.utc_offset_minutes;
     let today = time::today(offset);
-    let day = query.day.parse().unwrap_or(today);
+    let day = if query.day.trim().is_empty() { Some(today) } else { time::parse_date(&query.day) };
+    let day =
+        day.ok_or_else(|| PageError::new(l, l.t("Нужна дата: ДД.ММ.ГГГГ", "This needs a date: DD.MM.YYYY")))?;
     let of = || (office.code.clone(), day.to_string());
     let mut all = every!(signed.call, ListBookingsRequest { office: of().0, day: of().1 }, bookings);
     all.sort_by_key(|booking| time::millis(booking.slot.as_ref()));
@@ -82,9 +84,13 @@ pub async fn show(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageRe
         (to_warn(l, &hindered))
         div.bar {
             nav.choices aria-label=(l.t("День", "Day")) {
-                @for date in days(today).take(7) {
+                @for date in days(today) {
                     a href=(url_with("/desk/bookings", &[("day", &date.to_string())])) aria-current=[(date == day).then_some("date")] { (short_date(l, date, today)) }
                 }
+            }
+            form.inline method="get" action="/desk/bookings" {
+                (field(Field { name: "day", label: l.t("Дата", "Date"), value: &time::day(&day.to_string()), ..Field::default() }))
+                button.second { (l.t("Показать", "Show")) }
             }
             a.button href="/desk/book" { (l.t("Записать посетителя", "Book for a visitor")) }
         }

@@ -34,6 +34,7 @@ pub fn routes() -> Pages {
         .route("/desk/booked", CLERKS, get(bookings::open_case))
         .route("/desk/came", CLERKS, post(bookings::check_in))
         .route("/desk/unbook", CLERKS, post(bookings::cancel))
+        .route("/desk/missed", CLERKS, get(missed))
         .merge(commands::routes())
 }
 
@@ -61,6 +62,7 @@ fn frame(signed: &SignedIn, title: &str, content: Markup) -> Markup {
         ("/desk", l.t("Очередь", "Queue")),
         ("/desk/bookings", l.t("Запись", "Appointments")),
         ("/desk/new", l.t("Выдать талон", "Give a ticket")),
+        ("/desk/missed", l.t("Неявки", "No-shows")),
     ];
     let path = signed.visit.path.split('?').next().unwrap_or_default();
     let content = html! {
@@ -106,6 +108,28 @@ async fn show(signed: SignedIn, Query(query): Query<DeskQuery>) -> PageResult<Ma
         @if signed.is(Role::Head) && !query.ended { (end(l)) }
     };
     Ok(frame(&signed, &format!("{} · {}", l.t("Очередь", "Queue"), office.name), content))
+}
+
+/// Lists today's no-shows, the latest first, so that one can get its place back.
+async fn missed(signed: SignedIn) -> PageResult<Markup> {
+    let (l, office) = (signed.l, signed.office()?);
+    let mut all = tickets(&signed, &office.code, &[TicketState::Finished]).await?;
+    let today = time::today(office.utc_offset_minutes).to_string();
+    all.retain(|one| one.begun_at.is_none() && one.outside_system.is_empty() && one.day == today);
+    all.sort_by_key(|one| std::cmp::Reverse(time::millis(one.finished_at.as_ref())));
+    let content = html! { @if all.is_empty() { (empty_message(l.t("Сегодня неявок нет", "There are no no-shows today"))) } @else {
+        table #missed {
+            (columns(l, &[Column::Text("Талон", "Ticket"), Column::Text("Окно", "Window"), Column::Text("Закрыт", "Closed"), Column::Actions]))
+            tbody { @for one in &all { tr {
+                th scope="row" { (one.number) } td { (one.window) } td { (time::clock(one.finished_at.as_ref(), office.utc_offset_minutes)) }
+                td.actions { @if signed.has_level(crate::visit::LEDGERS_LEVEL) {
+                    @let fields = html! { input type="hidden" name="ticket" value=(name(one)); input type="hidden" name="missed" value="true"; };
+                    (action_form("/desk/return", l.t("Вернуть на прежнее место", "Give its place back"), "", "small", fields))
+                } }
+            } } }
+        }
+    } };
+    Ok(frame(&signed, l.t("Неявки", "No-shows"), content))
 }
 
 /// Renders the control with which the head can end the day early.

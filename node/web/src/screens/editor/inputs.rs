@@ -152,12 +152,17 @@ fn input(l: Language, property: &Property, key: &str, value: &str, choices: &Cho
             let gone: Vec<_> =
                 value.lines().filter(|one| options.iter().all(|(own, _)| own != one)).collect();
             options.extend(gone.into_iter().map(|one| (one.to_owned(), one.to_owned())));
+            let tick = |own: &str, words: &str| html! { label { input type="checkbox" name=(key) value=(own) checked[value.lines().any(|one| one == own)]; (words) } };
             html! {
                 fieldset id=(key) {
                     legend { (label) }
-                    div.boxes { @for (own, words) in &options {
-                        label { input type="checkbox" name=(key) value=(own) checked[value.lines().any(|one| one == own)]; (words) }
-                    } }
+                    @if property.kind == Kind::Facts {
+                        @for question in &choices.questions { fieldset.question {
+                            legend { (rules::label(l, &question.label)) }
+                            @for (fact, words) in &question.options { (tick(fact, rules::label(l, words))) }
+                        } }
+                    }
+                    div.boxes { @for (own, words) in options.iter().filter(|(own, words)| property.kind != Kind::Facts || own == words) { (tick(own, words)) } }
                     @if !error.is_empty() { small.wrong { (error) } }
                     @if !hint.is_empty() { small { (hint) } }
                 }

@@ -149,7 +149,7 @@ fn frame(signed: &SignedIn, work: &Work, page: &str, title: &str, content: Marku
     let body = html! {
         h1 { (title) }
         p.subject { (name) @if work.in_progress { " " (Tag::Soon.of(l.t("черновик", "draft"))) } }
-        nav.states.unprinted aria-label=(l.t("Страницы услуги", "The service's pages")) {
+        nav.states.side.unprinted aria-label=(l.t("Страницы услуги", "The service's pages")) {
             a href=(work.url("")) aria-current=[page.is_empty().then_some("page")] { (l.t("Обзор", "Overview")) }
             @for (own, label) in pages {
                 a href=(work.url(&own)) aria-current=[page.starts_with(&own).then_some("page")] { (l.t(label.0, label.1)) }

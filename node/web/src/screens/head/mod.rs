@@ -46,8 +46,7 @@ struct StatsQuery {
     day: String,
 }
 
-/// Returns the selected office, or the current one if the user does not work in the selected one. Fails
-/// unless the user is a head.
+/// Returns the selected office, or the current one if the user does not work in the selected one.
 fn office<'a>(signed: &'a SignedIn, query: &StatsQuery) -> PageResult<&'a v1::Office> {
     match signed.me.works_in.iter().find(|office| office.code == query.office) {
         Some(office) => Ok(office),
@@ -90,7 +89,6 @@ fn layout(
         ("/head/deadlines", l.t("Сроки дел", "Deadlines")),
         ("/head/consultations", l.t("Консультации", "Consultations")),
         (ratings::PATH, l.t("Оценки", "Marks")),
-        (office_server::PATH, l.t("Офисный сервер", "Office machine")),
     ];
     let common = [
         ("/head/reports", l.t("Отчёты", "Reports")),
@@ -106,8 +104,8 @@ fn layout(
                 a href=(url_with(page, &[("office", office)])) aria-current=[here(page).then_some("page")] { (words) }
             }
         }
-        (warnings)
-        (content)
+        // A report comes before warnings about other things.
+        @if path.starts_with("/head/reports/") { (content) (warnings) } @else { (warnings) (content) }
     };
     page::figures(signed, title, content)
 }

@@ -81,8 +81,7 @@ pub fn job(signed: &SignedIn, path: &str, job: &Job) -> Markup {
         h1 { (title) }
         p { (job.upload.table.title().of(l == Language::English)) ": " (job.upload.name) }
         @if let Progress::Finished(finished) = &now {
-            (report(l, path, finished))
-            @if job.dry_run { (mapping::form(l, &format!("{path}/mapping"), &finished.reading, &job.upload.mapping)) }
+            (report(l, path, job, finished))
         } @else if let Progress::Halted(halt) = &now {
             (note(l, false, halt.message.of(l == Language::English)))
             (mapping::form(l, &format!("{path}/mapping"), &halt.reading, &job.upload.mapping))
@@ -94,7 +93,7 @@ pub fn job(signed: &SignedIn, path: &str, job: &Job) -> Markup {
     page::full(signed, title, content)
 }
 
-fn report(l: Language, path: &str, report: &Report) -> Markup {
+fn report(l: Language, path: &str, job: &Job, report: &Report) -> Markup {
     let english = l == Language::English;
     let changes = report.count(Fate::Created) + report.count(Fate::Changed) + report.count(Fate::TakenBack);
     let (asks, undoes) =
@@ -103,6 +102,29 @@ fn report(l: Language, path: &str, report: &Report) -> Markup {
         p #summary { strong { (report.summary(english)) } @if let Some(advice) = report.advice() { " " (advice.of(english)) } }
         @if let Some(error) = &report.stopped { (note(l, false, &error.problem().message)) }
         @if asks { (mapping::question(l)) }
+        @for (id, rejected, title) in [("errors", true, if undoes { l.t("Оставлены", "Kept") } else { l.t("Ошибки: исправьте эти строки и загрузите файл снова или задайте соответствия", "Errors: correct these rows and upload the file again, or map their values") }), ("remarks", false, l.t("Замечания", "Remarks"))] {
+            @let findings = report.findings(rejected, english, PLACES_SHOWN);
+            @if !findings.is_empty() {
+                h2 { (title) }
+                ul id=(id) {
+                    @for (places, message) in findings.iter().take(FINDINGS_SHOWN) { li { strong { (places) ": " } (message) } }
+                    @if findings.len() > FINDINGS_SHOWN { li { (l.t("Остальное — в отчёте по строкам", "The report by row has the rest")) } }
+                }
+            }
+        }
+        @if report.dry_run { (mapping::form(l, &format!("{path}/mapping"), &report.reading, &job.upload.mapping)) (mapping::preview(l, &report.reading)) }
+        @if !report.notes.is_empty() {
+            h2 { (l.t("Как прочитан файл", "How the file was read")) }
+            ul #notes { @for one in report.notes.iter().take(FINDINGS_SHOWN) { li { (one.of(english)) } } }
+        }
+        @let totals = report.totals(english);
+        @if !totals.is_empty() { h2 { (l.t("Итоги для сверки", "Totals to compare")) } }
+        @for rows in &totals {
+            div.panel { table {
+                thead { tr { @for cell in &rows[0] { th { (cell) } } } }
+                tbody { @for row in &rows[1..] { tr { @for cell in row { td { (cell) } } } } }
+            } }
+        }
         form method="post" action=(path) {
             @if report.stopped.is_some() {
                 button #confirm { (l.t("Продолжить", "Continue")) } " "
@@ -115,29 +137,6 @@ fn report(l: Language, path: &str, report: &Report) -> Markup {
             }
             a.button.second href={ (path) "/report" } download { (l.t("Скачать отчёт по строкам", "Download the report by row")) } " "
             a.button.second href="/migration" { (l.t("Выбрать другой файл", "Choose another file")) }
-        }
-        @for (id, rejected, title) in [("errors", true, if undoes { l.t("Оставлены", "Kept") } else { l.t("Ошибки: исправьте эти строки и загрузите файл снова или задайте соответствия", "Errors: correct these rows and upload the file again, or map their values") }), ("remarks", false, l.t("Замечания", "Remarks"))] {
-            @let findings = report.findings(rejected, english, PLACES_SHOWN);
-            @if !findings.is_empty() {
-                h2 { (title) }
-                ul id=(id) {
-                    @for (places, message) in findings.iter().take(FINDINGS_SHOWN) { li { strong { (places) ": " } (message) } }
-                    @if findings.len() > FINDINGS_SHOWN { li { (l.t("Остальное — в отчёте по строкам", "The report by row has the rest")) } }
-                }
-            }
-        }
-        @if report.dry_run { (mapping::preview(l, &report.reading)) }
-        @if !report.notes.is_empty() {
-            h2 { (l.t("Как прочитан файл", "How the file was read")) }
-            ul #notes { @for one in report.notes.iter().take(FINDINGS_SHOWN) { li { (one.of(english)) } } }
-        }
-        @let totals = report.totals(english);
-        @if !totals.is_empty() { h2 { (l.t("Итоги для сверки", "Totals to compare")) } }
-        @for rows in &totals {
-            div.panel { table {
-                thead { tr { @for cell in &rows[0] { th { (cell) } } } }
-                tbody { @for row in &rows[1..] { tr { @for cell in row { td { (cell) } } } } }
-            } }
         }
     }
 }

@@ -3,23 +3,28 @@
 use crate::prelude::*;
 use okno_client::v1::CaseNotice;
 
-pub fn occasion(l: Language, occasion: &str) -> &str {
-    match occasion {
-        "papers-wanted" => l.t("Нужны документы", "Papers are wanted"),
-        "declined" => l.t("Заявление не принято", "The application is not taken"),
-        "accepted" => l.t("Документы приняты", "Accepted"),
-        "suspended" => l.t("Дело приостановлено", "Suspended"),
-        "resumed" => l.t("Дело возобновлено", "Resumed"),
-        "extended" => l.t("Срок продлён", "The term is extended"),
-        "corrected" => l.t("Прошлое сообщение ошибочно", "The last notice was a mistake"),
-        "refused" => l.t("Отказ ведомства", "Refused by the authority"),
-        "ready" => l.t("Готово к выдаче", "Ready"),
-        "storage-ending" => l.t("Кончается срок хранения", "Storage ends"),
-        "unclaimed" => l.t("Не востребовано", "Unclaimed"),
-        "issued" => l.t("Выдано", "Handed out"),
-        "withdrawn" => l.t("Заявление отозвано", "Withdrawn"),
-        other => other,
-    }
+pub const OCCASIONS: [(&str, &str, &str); 17] = [
+    ("papers-wanted", "Нужны документы", "Papers are wanted"),
+    ("declined", "Заявление не принято", "The application is not taken"),
+    ("accepted", "Документы приняты", "Accepted"),
+    ("suspended", "Дело приостановлено", "Suspended"),
+    ("resumed", "Дело возобновлено", "Resumed"),
+    ("extended", "Срок продлён", "The term is extended"),
+    ("corrected", "Прошлое сообщение ошибочно", "The last notice was a mistake"),
+    ("refused", "Отказ ведомства", "Refused by the authority"),
+    ("ready", "Готово к выдаче", "Ready"),
+    ("storage-ending", "Кончается срок хранения", "Storage ends"),
+    ("unclaimed", "Не востребовано", "Unclaimed"),
+    ("issued", "Выдано", "Handed out"),
+    ("withdrawn", "Заявление отозвано", "Withdrawn"),
+    ("booking-code", "Код подтверждения", "Confirmation code"),
+    ("booked", "Посетитель записан", "A visit is booked"),
+    ("booking-reminder", "Напоминание о записи", "Reminder of a visit"),
+    ("booking-hindered", "Приём не состоится", "A visit cannot take place"),
+];
+
+pub fn occasion(l: Language, code: &str) -> &str {
+    OCCASIONS.iter().find(|one| one.0 == code).map_or(code, |one| l.t(one.1, one.2))
 }
 
 /// Returns the CSS class and the label of a notice's status badge. The label is worded to be followed by a

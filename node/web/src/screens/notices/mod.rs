@@ -3,7 +3,7 @@
 //!
 //! If the region sends no notices, the pages do not mention them.
 
-mod labels;
+pub mod labels;
 
 use super::reception::people::{self, REPRESENTATIVE};
 use crate::{prelude::*, ui::failure::failure};

@@ -1,10 +1,7 @@
 //! The list of erased records, the act of destruction and the log extract.
 
 use super::{PAGE, enter, frame, input, printable, records_table};
-use crate::{
-    prelude::*,
-    screens::registers::{attach_to_field, next_page_link},
-};
+use crate::{prelude::*, screens::registers::next_page_link};
 
 const PATH: &str = "/privacy/erased";
 /// The maximum number of records in an act that a page prints.
@@ -34,7 +31,7 @@ pub(super) async fn list(signed: SignedIn, Query(query): Query<Posted>) -> PageR
     let (l, offset) = (signed.l, enter(&signed).await?);
     let (from, to) = (query.text("from"), query.text("to"));
     let period = [("from", from.as_str()), ("to", to.as_str())];
-    let found = match signed.call(selection(&query)).await.map_err(attach_to_field) {
+    let found = match signed.call(selection(&query)).await.map_err(PageError::placed) {
         Ok(found) => html! {
             (records_table(l, &found.records, offset))
             (next_page_link(l, PATH, &period, &found.next_page_token))

@@ -1,10 +1,7 @@
 //! The page of one record, where it is erased or put on hold, and the list of holds.
 
 use super::{PAGE, confirmation, enter, erased, frame, hidden, input, record_link, records_table};
-use crate::{
-    prelude::*,
-    screens::registers::{attach_to_field, next_page_link},
-};
+use crate::{prelude::*, screens::registers::next_page_link};
 use http::StatusCode;
 
 const PATH: &str = "/privacy/record";
@@ -14,7 +11,10 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageR
     let found = match record.trim() {
         "" => html! {},
         _ => {
-            match signed.call(v1::PreviewErasureRequest { read: None, record }).await.map_err(attach_to_field)
+            match signed
+                .call(v1::PreviewErasureRequest { read: None, record })
+                .await
+                .map_err(PageError::placed)
             {
                 Ok(found) => {
                     html! { (records_table(l, &found.records, offset)) (actions(l, &found, &query)) }
@@ -95,7 +95,7 @@ pub(super) async fn hold(signed: SignedIn, form: Posted) -> PageResult<Redirect>
         reason: form.text("reason"),
         release: form.has("release"),
     };
-    signed.call(request).await.map_err(attach_to_field)?;
+    signed.call(request).await.map_err(PageError::placed)?;
     Ok(Redirect::to(&url_with(PATH, &[("record", form.get("record"))])))
 }
 
@@ -110,7 +110,7 @@ pub(super) async fn erase(signed: SignedIn, form: Posted) -> PageResult<Redirect
         confirm_open: form.has("confirm-open"),
         confirm_hold: form.has("confirm-hold"),
     };
-    signed.call(request).await.map_err(attach_to_field)?;
+    signed.call(request).await.map_err(PageError::placed)?;
     Ok(Redirect::to(&url_with(PATH, &[("record", form.get("record"))])))
 }
 

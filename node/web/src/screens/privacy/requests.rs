@@ -1,10 +1,7 @@
 //! The register of people's requests. The search for a person is posted, so that no name appears in a URL.
 
 use super::{PAGE, enter, erased, frame, printable, record_label, record_link, record_state};
-use crate::{
-    prelude::*,
-    screens::registers::{attach_to_field, next_page_link},
-};
+use crate::{prelude::*, screens::registers::next_page_link};
 use http::header;
 
 const PATH: &str = "/privacy";
@@ -111,7 +108,7 @@ pub(super) async fn begin(signed: SignedIn) -> PageResult<Markup> {
 pub(super) async fn find(signed: SignedIn, form: Posted) -> PageResult<Markup> {
     let (l, typed) = (signed.l, form.text("person"));
     let search = v1::FindPersonRecordsRequest { read: None, person: typed.clone() };
-    let found = signed.call(search).await.map_err(attach_to_field)?;
+    let found = signed.call(search).await.map_err(PageError::placed)?;
     let content = html! {
         form.panel #register method="post" action="/privacy/requests" {
             h2 { (l.t("Записи этого человека", "This person's records")) }
@@ -149,7 +146,7 @@ pub(super) async fn register(signed: SignedIn, form: Posted) -> PageResult<Redir
         received_on: form.text("received_on"),
         records: form.all("records").filter_map(chosen).collect(),
     };
-    let registered = signed.call(request).await.map_err(attach_to_field)?.request.unwrap_or_default();
+    let registered = signed.call(request).await.map_err(PageError::placed)?.request.unwrap_or_default();
     Ok(Redirect::to(&path(&registered.id)))
 }
 
@@ -225,14 +222,14 @@ pub(super) async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult
 pub(super) async fn extend(signed: SignedIn, Path(id): Path<String>, form: Posted) -> PageResult<Redirect> {
     let (meta, here) = (form.meta(), path(&id));
     let request = v1::ExtendPrivacyRequestRequest { meta, request: id, reason: form.text("reason") };
-    signed.call(request).await.map_err(attach_to_field)?;
+    signed.call(request).await.map_err(PageError::placed)?;
     Ok(Redirect::to(&here))
 }
 
 pub(super) async fn close(signed: SignedIn, Path(id): Path<String>, form: Posted) -> PageResult<Redirect> {
     let (meta, here, refused) = (form.meta(), path(&id), form.text("result") == "refused");
     let request = v1::ClosePrivacyRequestRequest { meta, request: id, refused, answer: form.text("answer") };
-    signed.call(request).await.map_err(attach_to_field)?;
+    signed.call(request).await.map_err(PageError::placed)?;
     Ok(Redirect::to(&here))
 }
 

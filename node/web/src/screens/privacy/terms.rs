@@ -5,7 +5,7 @@ use crate::{
     prelude::*,
     screens::{
         names::{self, clipped},
-        registers::{attach_to_field, next_page_link},
+        registers::next_page_link,
     },
 };
 use http::StatusCode;
@@ -53,7 +53,7 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageR
     let (l, offset) = (signed.l, enter(&signed).await?);
     let top = if query.has("term") {
         let request = v1::PreviewRetentionTermRequest { read: None, term: term_of(&query) };
-        match signed.call(request).await.map_err(attach_to_field) {
+        match signed.call(request).await.map_err(PageError::placed) {
             Ok(found) => preview(l, &found, offset),
             Err(error) if error.status == StatusCode::UNPROCESSABLE_ENTITY => {
                 note(l, false, error.fields.values().next().unwrap_or(&error.text))
@@ -181,6 +181,6 @@ pub(super) async fn save_operator(signed: SignedIn, form: Posted) -> PageResult<
         settings.request_days.insert(kind.to_owned(), days);
     }
     let request = v1::PutPrivacySettingsRequest { meta: form.meta(), settings: Some(settings) };
-    signed.call(request).await.map_err(attach_to_field)?;
+    signed.call(request).await.map_err(PageError::placed)?;
     Ok(Redirect::to(&url_with(OPERATOR, &[("saved", "1")])))
 }

@@ -74,14 +74,6 @@ async fn page(reception: &Reception, printed: Markup) -> PageResult {
         Exchange::of(reception, &contents)
     )?;
     let content = html! {
-        (notes)
-        (scan_notes(reception, &scans, &rows))
-        @if contents.answers.is_empty() {
-            p { a.button href=(reception.path("application")) autofocus { (l.t("Заполнить заявление", "Fill in the application")) } }
-        } @else {
-            (signing(reception, service, &scans, &rows))
-            (acceptance(reception, &contents, &exchange, &Warnings::of(reception, &contents).await?, html! { (joining) (offer) }))
-        }
         div.columns.check {
             div {
                 section.panel {
@@ -138,6 +130,14 @@ async fn page(reception: &Reception, printed: Markup) -> PageResult {
                 }
             }
         }
+        (notes)
+        (scan_notes(reception, &scans, &rows))
+        @if contents.answers.is_empty() {
+            p { a.button href=(reception.path("application")) autofocus { (l.t("Заполнить заявление", "Fill in the application")) } }
+        } @else {
+            (signing(reception, service, &scans, &rows))
+            (acceptance(reception, &contents, &exchange, &Warnings::of(reception, &contents).await?, html! { (joining) (offer) }))
+        }
         (refusal(reception, service))
         (printed)
     };
@@ -156,7 +156,7 @@ fn signing(reception: &Reception, service: &v1::Service, scans: &Scans, rows: &[
             form method="post" action=(reception.path("print")) {
                 (seen(reception, service))
                 button.second data-key="F7" { (l.t("Напечатать заявление и согласие", "Print the application and the consent")) " " kbd { "F7" } } " "
-                small { (l.t("Заявитель читает и подписывает. Ошибку исправьте по ссылке «Изменить» ниже.", "The applicant reads and signs. Correct a mistake with a Change link below.")) }
+                small { (l.t("Заявитель читает и подписывает. Ошибку исправьте по ссылке «Изменить» выше.", "The applicant reads and signs. Correct a mistake with a Change link above.")) }
             }
             @if let Some(row) = rows.iter().find(|row| row.taken && is_application(row)) {
                 (scans::scanner_options(reception))

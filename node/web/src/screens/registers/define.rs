@@ -1,7 +1,7 @@
 //! The administrator's pages for defining registers: their columns, who may read them and which services add
 //! entries to them.
 
-use super::{attach_to_field, registers, services::Listed};
+use super::{registers, services::Listed};
 use crate::{prelude::*, screens::names};
 use okno_application::limits::COLUMNS_MAX;
 use okno_client::v1::{ColumnKind, ColumnSource};
@@ -185,6 +185,6 @@ async fn save(signed: SignedIn, sent: Posted) -> PageResult<Redirect> {
     signed
         .call(v1::PutRegisterRequest { meta: forms::meta(&form, 0), register: Some(register) })
         .await
-        .map_err(attach_to_field)?;
+        .map_err(PageError::placed)?;
     Ok(Redirect::to(&format!("{PATH}?saved=1")))
 }

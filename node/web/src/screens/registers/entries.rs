@@ -1,6 +1,6 @@
 //! The officer's register pages: searching entries, adding one manually, correcting it and striking it out.
 
-use super::{ListQuery, attach_to_field, display_value, listing, public, registers};
+use super::{ListQuery, display_value, listing, public, registers};
 use crate::{prelude::*, screens::names};
 use okno_client::v1::ColumnKind;
 use std::collections::BTreeMap;
@@ -100,7 +100,7 @@ async fn add(signed: SignedIn, Path(code): Path<String>, form: Posted) -> PageRe
         office: signed.office()?.code.clone(),
         values: values(&form),
     };
-    Ok(redirect_to(&code, signed.call(add).await.map_err(attach_to_field)?.number))
+    Ok(redirect_to(&code, signed.call(add).await.map_err(PageError::placed)?.number))
 }
 
 async fn entry(signed: SignedIn, Path((code, number)): Path<(String, u64)>) -> PageResult<Markup> {
@@ -201,7 +201,7 @@ async fn correct(
         reason: form.text("reason"),
         revision: form.number("revision"),
     };
-    signed.call(correct).await.map_err(attach_to_field)?;
+    signed.call(correct).await.map_err(PageError::placed)?;
     Ok(redirect_to(&code, number))
 }
 
@@ -214,6 +214,6 @@ async fn strike(
     signed
         .call(v1::StrikeRegisterEntryRequest { meta, register: code.clone(), number, reason })
         .await
-        .map_err(attach_to_field)?;
+        .map_err(PageError::placed)?;
     Ok(redirect_to(&code, number))
 }

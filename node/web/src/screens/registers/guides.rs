@@ -1,7 +1,7 @@
 //! Guides to services: a panel beside the officer's work, a searchable page, and an editor for
 //! administrators.
 
-use super::{attach_to_field, next_page_link, search, services::Listed};
+use super::{next_page_link, search, services::Listed};
 use crate::{prelude::*, screens::names};
 use okno_client::v1::ArticleKind;
 use std::collections::BTreeMap;
@@ -197,6 +197,6 @@ async fn save(signed: SignedIn, form: Posted) -> PageResult<Redirect> {
         text: form.text("text"),
         revision: Some(form.number("revision")),
     };
-    signed.call(put).await.map_err(attach_to_field)?;
+    signed.call(put).await.map_err(PageError::placed)?;
     Ok(Redirect::to(&url_with(EDIT, &[("service", form.get("service")), ("saved", "1")])))
 }

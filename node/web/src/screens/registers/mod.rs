@@ -29,17 +29,6 @@ struct ListQuery {
     page: String,
 }
 
-/// Attaches a validation refusal to the field that it names. These forms use the same field names as the API.
-pub(super) fn attach_to_field(mut error: PageError) -> PageError {
-    if error.is(reason::FIELD_INVALID) || error.is(reason::FIELD_TOO_LONG) {
-        let field = error.details.keys().next().cloned().unwrap_or_default();
-        let text = std::mem::take(&mut error.text);
-        let text = text.strip_prefix(&format!("{field}: ")).unwrap_or(&text);
-        return error.with_field(&field, text);
-    }
-    error
-}
-
 /// Renders a required multi-line text field.
 pub(super) fn text_area(name: &str, label: &str, value: &str, rows: u8) -> Markup {
     html! { div.field { label for=(name) { (label) } textarea id=(name) name=(name) rows=(rows) required { (value) } } }

@@ -80,7 +80,7 @@ impl DeliveryForm {
             }
             _ => return Ok(false),
         };
-        done.map(|()| true).map_err(super::attach_to_field)
+        done.map(|()| true).map_err(PageError::placed)
     }
 }
 

@@ -138,12 +138,17 @@ impl Filter {
                 (choice("state", l.t("Состояние", "State"), &self.state, states))
                 (choice("officer", l.t("Ведёт", "Officer"), &self.officer, officers))
                 (choice("urgency", l.t("Срок", "Due"), &self.urgency, urgencies))
-                (text("service", l.t("Услуга: слова из названия", "Service: words of its name"), &self.service))
-                input type="hidden" name="chosen" value=(self.chosen);
-                (text("from", l.t("Дата обращения: с", "Opened from"), &self.from))
-                (text("to", l.t("Дата обращения: по", "Opened until"), &self.to))
-                (choice("order", l.t("Порядок", "Order"), &self.order, orders))
                 div.field { button.second { (l.t("Показать", "Show")) } " " a href="/cases" { (l.t("Сбросить", "Reset")) } }
+                details open[[&self.service, &self.from, &self.to].iter().any(|text| !text.is_empty())] {
+                    summary { (l.t("Услуга, даты, порядок", "Service, dates, order")) }
+                    div.row {
+                        (text("service", l.t("Услуга: слова из названия", "Service: words of its name"), &self.service))
+                        input type="hidden" name="chosen" value=(self.chosen);
+                        (text("from", l.t("Дата обращения: с", "Opened from"), &self.from))
+                        (text("to", l.t("Дата обращения: по", "Opened until"), &self.to))
+                        (choice("order", l.t("Порядок", "Order"), &self.order, orders))
+                    }
+                }
             }
         }
     }

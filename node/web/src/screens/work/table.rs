@@ -60,17 +60,20 @@ impl CaseTable<'_> {
             }
             td {
                 (case.applicant)
-                @if !case.object.is_empty() { br; small { (case.object) } }
-                @if let Some(owed) = &case.obligations {
-                    @if !owed.documents_due.is_empty() {
-                        br; span.tag.soon { (l.t("донести до ", "to bring by ")) (crate::ui::time::day(&owed.documents_due)) } " " small { (labels::missing(l, owed).join("; ")) }
-                    }
-                    @if owed.unpaid_kopecks > 0 { br; small { (l.t("не оплачено ", "unpaid: ")) (labels::roubles(owed.unpaid_kopecks)) } }
-                    @if owed.copies_left > 0 { br; small { (l.t("не выдано экземпляров: ", "copies to collect: ")) (owed.copies_left) } }
+                @if !case.matched_party.is_empty() { small.matched { (l.t("найдено: ", "matched: ")) strong { (case.matched_party) } } }
+                @let owed = case.obligations.clone().unwrap_or_default();
+                @let missing = labels::missing(l, &owed).join("; ");
+                div.owed {
+                    @if !case.object.is_empty() { small { (case.object) } " " }
+                    @if !owed.documents_due.is_empty() { small.tag.soon title=(missing) { (l.t("донести до ", "to bring by ")) (time::day(&owed.documents_due)) } " " }
+                    @if owed.unpaid_kopecks > 0 { small { (l.t("не оплачено ", "unpaid: ")) (labels::roubles(owed.unpaid_kopecks)) } " " }
+                    @if owed.copies_left > 0 { small { (l.t("не выдано экземпляров: ", "copies to collect: ")) (owed.copies_left) } " " }
+                    @if !owed.documents_due.is_empty() { small.missing title=(missing) { (missing) } }
                 }
             }
-            td { (named(self.services, &case.service)) }
-            td { (labels::listed(l, case)) }
+            @let service = named(self.services, &case.service);
+            td title=(service) { span.clipped { (service) } }
+            td { (Tag::for_case(case.state()).of(labels::listed(l, case))) }
             td {
                 @match self.people.get(&case.officer) {
                     Some(name) => (name),

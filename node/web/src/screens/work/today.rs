@@ -94,6 +94,10 @@ pub async fn show(signed: SignedIn) -> PageResult<Markup> {
     )?;
     drop_repeats(&mut lists);
     let others = other_work(&signed, &office.code).await;
+    let of_office = match all.officers.is_empty() {
+        true => loads.clone(),
+        false => counts(&signed, v1::WorkFilter { officers: Vec::new(), ..all.clone() }).await?,
+    };
     let people = team.names();
     let table = CaseTable {
         l,
@@ -108,6 +112,7 @@ pub async fn show(signed: SignedIn) -> PageResult<Markup> {
         @for absence in team.covered_by(&signed.me.id) {
             p.note { (l.t("Вы замещаете коллегу по ", "You substitute until ")) (time::day(&absence.last_day)) ": " (absence.person_name) }
         }
+        (queues(l, &of_office))
         (others)
         (comments::unread(&signed, &unread, office.utc_offset_minutes))
         (workloads(l, &all, &loads, &team))
@@ -125,6 +130,20 @@ pub async fn show(signed: SignedIn) -> PageResult<Markup> {
         }
     };
     Ok(page::full(&signed, title, content))
+}
+
+/// Renders the office's queues of work in the order in which a case passes them. Each leads to its list.
+fn queues(l: Language, counts: &v1::WorkCounts) -> Markup {
+    use CaseState::{
+        Accepted, AtAuthority, Draft, Interagency, ReadyForIssue, Refused, ResultReceived, Suspended,
+    };
+    html! { nav #queues aria-label=(l.t("Дела офиса", "The office's cases")) {
+        @for state in [Draft, Accepted, Interagency, AtAuthority, Suspended, ResultReceived, Refused, ReadyForIssue] {
+            @let cases = counts.states.iter().find(|one| one.state() == state).map_or(0, |one| one.cases);
+            @let filter = Filter { state: i32::from(state).to_string(), order: "deadline".to_owned(), ..Filter::default() };
+            a href=(filter.address()) { strong { (count(l, counts, cases)) } " " (labels::case(l, state)) }
+        }
+    } }
 }
 
 /// Leaves each case only in the first section that lists it.

@@ -3,6 +3,7 @@
 use crate::cli::{Failure, Session, administration::registers::parse_enum, output};
 use clap::Args;
 use okno_application::typed;
+use okno_client::reason;
 use okno_client::v1::{
     Applicant, AuthorisedRepresentative, Contact, CorrectApplicantsRequest, GetCaseRequest, IdentityDocument,
     Person, PersonName, PowerOfAttorney, RepresentationBasis, Sex, applicant,
@@ -250,7 +251,7 @@ pub async fn correct(session: &Session, case_id: String, args: CorrectArgs) -> R
     output::print(session.format, &response, |r| {
         let mut text = format!("applicant {number} is as it should be");
         warnings(&mut text, &r.warnings);
-        if r.warnings.iter().any(|warning| warning.starts_with("DETAILS_INHERITED")) {
+        if r.warnings.iter().any(|warning| warning.starts_with(reason::DETAILS_INHERITED)) {
             text.push_str("\nif these are not the new person's details, repeat the command with --replace");
         }
         text

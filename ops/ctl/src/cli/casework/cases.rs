@@ -18,7 +18,7 @@ use crate::cli::{
 };
 use clap::{Args, Subcommand, ValueEnum};
 use okno_client::{
-    CaseWatch,
+    CaseWatch, reason,
     v1::{
         AddDocumentRequest, CaseFilter, Deadline, DocumentForm, DocumentHandling, GetCaseHistoryRequest,
         JournalEvent, ListCasesRequest, OpenCaseRequest, RemoveDocumentRequest, TakeOverCaseRequest,
@@ -253,7 +253,7 @@ pub async fn resolve_case_id(session: &Session, case: String) -> Result<String, 
             "no case that you may see has the number {case}; if the cluster was restored, look for it in dropped.csv in a node's \
              data directory"
         );
-        let problem = okno_client::Problem::local(tonic::Code::NotFound, "CASE_UNKNOWN", text);
+        let problem = okno_client::Problem::local(tonic::Code::NotFound, reason::CASE_UNKNOWN, text);
         okno_client::CallError::Refused(Box::new(problem)).into()
     })
 }

@@ -8,6 +8,7 @@ use crate::cli::{
 use clap::{Args, Subcommand};
 use okno_client::{
     pager::Pager,
+    reason,
     v1::{
         self,
         case_filter::{By, TextFilter},
@@ -112,7 +113,7 @@ async fn case_id(session: &Session, case: String) -> Result<String, Failure> {
         [only] => Ok(only.case_id.clone()),
         found => {
             let text = format!("{} cases have the number {case}; expected one", found.len());
-            let problem = okno_client::Problem::local(tonic::Code::NotFound, "CASE_UNKNOWN", text);
+            let problem = okno_client::Problem::local(tonic::Code::NotFound, reason::CASE_UNKNOWN, text);
             Err(okno_client::CallError::Refused(Box::new(problem)).into())
         }
     }

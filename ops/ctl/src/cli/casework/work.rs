@@ -10,7 +10,7 @@ use crate::cli::{
 };
 use clap::{Args, Subcommand};
 use okno_client::{
-    Class,
+    Class, reason,
     v1::{self, CaseState, WorkOrder, WorkUrgency},
 };
 use serde_json::json;
@@ -262,7 +262,9 @@ async fn assign(session: &Session, args: AssignArgs) -> Result<(), Failure> {
             Err(other) => return Err(other),
         };
         let reason = error.problem().reason.clone();
-        if error.class() != Class::Refused || matches!(reason.as_str(), "OFFICER_ABSENT" | "ACCESS_DENIED") {
+        if error.class() != Class::Refused
+            || matches!(reason.as_str(), reason::OFFICER_ABSENT | reason::ACCESS_DENIED)
+        {
             eprintln!("stopped after assigning {} of {} cases", assigned.len(), cases.len());
             return Err(error.into());
         }

@@ -6,6 +6,7 @@ use crate::cli::{
     output::{self, Format, table},
 };
 use clap::Subcommand;
+use okno_client::reason;
 use okno_client::v1::RestartConnectorRequest;
 use serde_json::json;
 
@@ -35,8 +36,9 @@ pub async fn run(session: &Session, command: ConnectorCommand) -> Result<(), Fai
         ]);
         nodes.push(json!({"endpoint": reply.endpoint, "node_id": node, "result": result}));
         // A connector need not run on every node.
-        errors
-            .extend(reply.answer.err().filter(|error| !(restarted && error.reason() == "CONNECTOR_UNKNOWN")));
+        errors.extend(
+            reply.answer.err().filter(|error| !(restarted && error.reason() == reason::CONNECTOR_UNKNOWN)),
+        );
     }
     match session.format {
         Format::Json => output::line(&format!("{:#}", json!({"nodes": nodes}))),

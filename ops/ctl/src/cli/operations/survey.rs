@@ -6,7 +6,7 @@
 use super::alarms;
 use crate::cli::Session;
 use futures::future::join_all;
-use okno_client::{CallError, CallOptions, Client, Settings, v1};
+use okno_client::{CallError, CallOptions, Client, Settings, reason, v1};
 use std::time::Duration;
 
 /// The time that a node has to answer, unless `--deadline` is given.
@@ -29,12 +29,12 @@ impl Node {
 
     /// Returns true if the node may be too slow to take part in an election.
     pub fn is_slow(&self) -> bool {
-        self.has_alarm("MEMBER_SLOW") || self.has_alarm("DISK_SLOW")
+        self.has_alarm(reason::MEMBER_SLOW) || self.has_alarm(reason::DISK_SLOW)
     }
 
     /// Returns true if the node counts towards the quorum of disks that an upload needs.
     pub fn stores_files(&self) -> bool {
-        !self.has_alarm("FILES_CLOSED")
+        !self.has_alarm(reason::FILES_CLOSED)
     }
 
     fn has_alarm(&self, kind: &str) -> bool {

@@ -8,6 +8,7 @@ use crate::cli::{
 };
 use clap::{Args, Subcommand};
 use jiff::{Timestamp, civil, tz::Offset};
+use okno_client::reason;
 use okno_client::v1::{
     BookSlotRequest, Booking, BookingHindrance, BookingRef, CancelBookingRequest, CheckInRequest,
     GetOfficeRequest, ListBookingsRequest, ListSlotsRequest, VisitPurpose,
@@ -111,7 +112,7 @@ pub async fn run(session: &Session, command: BookingCommand) -> Result<(), Failu
         BookingCommand::Bookings { office, day, hindered } => {
             let offset = match offset(session, &office).await {
                 // Bookings outlive a removed office, whose time zone is then unknown.
-                Err(Failure::Call(error)) if error.reason() == "DIRECTORY_ENTRY_UNKNOWN" => None,
+                Err(Failure::Call(error)) if error.reason() == reason::DIRECTORY_ENTRY_UNKNOWN => None,
                 found => Some(found?),
             };
             let read = session.read();

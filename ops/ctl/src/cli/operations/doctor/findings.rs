@@ -3,7 +3,7 @@
 use crate::cli::operations::survey::{Node, Survey};
 use okno_client::{
     advice::{self, Area},
-    v1,
+    reason, v1,
 };
 use std::collections::BTreeSet;
 
@@ -144,7 +144,7 @@ fn of_members(survey: &Survey) -> Vec<Finding> {
             )
             .at(sites),
         Finding::new("NODE_SILENT", true, "member-down", ("A node does not answer", "Узел не отвечает")).at(silent),
-        Finding::new("NODE_NOT_READY", true, "node-not-serving", ("A node serves no clients", "Узел не обслуживает клиентов"))
+        Finding::new(reason::NODE_NOT_READY, true, "node-not-serving", ("A node serves no clients", "Узел не обслуживает клиентов"))
             .remedy(
                 "Deal with the node's alarms. A node that starts or catches up only needs time; `oknoctl status` shows its progress.",
                 "Разберите тревоги узла. Узлу, который запускается или догоняет, нужно только время; ход показывает `oknoctl status`.",

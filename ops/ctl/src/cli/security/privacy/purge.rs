@@ -4,7 +4,7 @@ use crate::cli::{
     Failure, Session,
     output::{self, Format},
 };
-use okno_client::{CallError, CallOptions, v1};
+use okno_client::{CallError, CallOptions, reason, v1};
 use serde_json::json;
 
 /// Purges the node behind an endpoint and returns its id. Each call waits on the node for some seconds.
@@ -57,7 +57,7 @@ pub async fn run(session: &Session) -> Result<(), Failure> {
     match first_error {
         // An endpoint of a removed member does not matter.
         _ if missed.is_empty() && !purged.is_empty() => Ok(()),
-        Some(error) if purged.is_empty() && error.reason() != "PURGE_UNFINISHED" => Err(error.into()),
+        Some(error) if purged.is_empty() && error.reason() != reason::PURGE_UNFINISHED => Err(error.into()),
         _ if missed.is_empty() => Err(Failure::NotDone("the node is not purged".to_owned())),
         Some(_) => Err(Failure::NotDone(format!(
             "nodes {missed:?} are not purged: remove the cause above, and run the command again"
