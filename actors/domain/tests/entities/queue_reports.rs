@@ -3,8 +3,10 @@
 use crate::entities::world::{OFFSET_MINUTES, World, origin};
 use okno_domain::{
     directory::{self, DayHours, ExternalSystem, QueueSettings},
-    queue::{Command, Destination, ExternalEvent, ExternalEventKind as Kind, Purpose, Statistics},
-    time::{DAY_MS, HOUR_MS, MINUTE_MS, local_date},
+    queue::{
+        Command, Destination, ExternalEvent, ExternalEventKind as Kind, Purpose, Statistics, VisitOutcome,
+    },
+    time::{DAY_MS, HOUR_MS, MINUTE_MS, local_date, local_hour_ms},
 };
 use proptest::prelude::*;
 
@@ -89,7 +91,7 @@ fn statistics<'a>(arrivals: impl Iterator<Item = (i64, &'a ExternalEvent)>) -> S
     world.advance_to(world.now_ms + 6 * DAY_MS);
     let queue = &world.queues[OFFICE].state;
     assert_eq!(queue.all_tickets().count(), 0);
-    queue.statistics(today, today).unwrap()
+    queue.statistics(today, today.tomorrow().unwrap()).unwrap()
 }
 
 #[test]
@@ -106,6 +108,52 @@ fn a_late_visit_with_one_id_counts_but_not_for_the_next_officer() {
     let queue = &world.queues[OFFICE].state;
     let found = queue.statistics(queue.day().unwrap(), queue.day().unwrap()).unwrap();
     assert_eq!((found.all.served, found.officers.len()), (1, 0));
+}
+
+#[test]
+fn the_systems_unanswered_call_does_not_undo_a_clerks_visit() {
+    const CLERK: (&str, &str) = ("operator", "anna");
+    let (mut world, window) = (world(), || "1".to_owned());
+    let registered = day(world.now_ms, &[(5, 1)]).0.remove(0);
+    world.queue(OFFICE, &Command::Outside(registered.clone())).unwrap();
+    let ticket = world.queues[OFFICE].state.tickets().next().unwrap().ticket.clone();
+    world.by(CLERK, |world| world.queue(OFFICE, &Command::CallNext { window: window() })).unwrap();
+    for command in [
+        Command::Begin { ticket: ticket.clone(), window: window() },
+        Command::Finish { ticket, window: window(), outcome: VisitOutcome::Served },
+    ] {
+        world.by(CLERK, |world| world.queue(OFFICE, &command)).unwrap();
+        for happened in [Kind::Called { window: "2".into() }, Kind::DidNotCome { window: "2".into() }] {
+            world.advance_to(world.now_ms + 3 * MINUTE_MS);
+            let (id, at_ms) = (world.now_ms.to_string(), world.now_ms);
+            let event = ExternalEvent { id, at_ms, happened, ..registered.clone() };
+            assert_eq!(world.queue(OFFICE, &Command::Outside(event)).unwrap_err().reason, "TICKET_STATE");
+        }
+    }
+    let queue = &world.queues[OFFICE].state;
+    let all = queue.statistics(queue.day().unwrap(), queue.day().unwrap()).unwrap().all;
+    assert_eq!([all.visits, all.served, all.did_not_come], [1, 1, 0]);
+}
+
+#[test]
+fn a_visit_across_midnight_counts_once_in_any_order() {
+    let now_ms = world().now_ms;
+    let midnight_ms = local_hour_ms(local_date(now_ms, OFFSET_MINUTES), 0, OFFSET_MINUTES) + DAY_MS;
+    // The visit is registered at its start, and called, begun and finished after 13, 16 and 19 minutes.
+    for (minutes, order) in
+        [5, 14, 18].into_iter().flat_map(|minutes| (0..24).map(move |order| (minutes, order)))
+    {
+        let (mut events, sums) = day(midnight_ms - minutes * MINUTE_MS, &[(5, 3)]);
+        let sent = [order % 4, order / 4 % 3, order / 12, 0].map(|place| events.remove(place));
+        for delay_ms in [HOUR_MS, 2 * DAY_MS] {
+            let all = statistics(sent.iter().map(|event| (midnight_ms + delay_ms, event))).all;
+            assert_eq!(
+                (all.visits, all.served, [all.wait.sum_ms, all.service.sum_ms]),
+                (1, 1, sums),
+                "{sent:?}"
+            );
+        }
+    }
 }
 
 /// Each story lists its events as they are sent: the ticket, the first letter of the kind, and the minute.

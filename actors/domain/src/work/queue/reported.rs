@@ -21,7 +21,7 @@ use std::sync::Arc;
 
 /// A number that is registered again within this time, and before any call, is the same visit.
 const REPEAT_MS: i64 = MINUTE_MS;
-/// How long after its last event a visit can continue on the next day.
+/// The longest pause between the events of a visit that lasts beyond midnight.
 const OVERNIGHT_MS: i64 = 2 * HOUR_MS;
 
 /// Applies one event. The context of `draft` has the event's day and time.
@@ -40,7 +40,11 @@ impl<'a> Report<'a> {
         } else {
             let starts_visit = |known: &&Ticket| {
                 let (last_ms, last) = Timeline::of(known).last();
-                what == Move::Called && last == Move::Finished && last_ms < at_ms
+                // The system may not know that a clerk has served its visitor.
+                what == Move::Called
+                    && last == Move::Finished
+                    && last_ms < at_ms
+                    && known.source() != Source::Own
             };
             let may_infer = level::allows(self.draft.at.context.level, level::LEDGERS)
                 && !matches!(what, Move::Left | Move::CameBack);
@@ -62,8 +66,12 @@ impl<'a> Report<'a> {
         let (at, event) = (self.draft.at, self.event);
         let is_named = |name: &ExternalName| name.number == event.ticket && name.system == event.system;
         let is_overnight = |one: &Ticket| {
-            let (last_ms, last) = Timeline::of(one).last();
-            one.ticket.day < at.day && !is_end(last) && at.now_ms - last_ms < OVERNIGHT_MS
+            let (timeline, (last_ms, last)) = (Timeline::of(one), Timeline::of(one).last());
+            if one.ticket.day < at.day {
+                return at.now_ms <= last_ms || !is_end(last) && at.now_ms - last_ms < OVERNIGHT_MS;
+            }
+            // The events of the next day may have arrived first.
+            one.taken_ms <= at.now_ms || !timeline.is_registered() && one.taken_ms - at.now_ms < OVERNIGHT_MS
         };
         let named = self.queue.all_tickets().filter(|one| one.outside.as_ref().is_some_and(is_named));
         let mut found = Vec::from_iter(named.filter(|one| one.ticket.day == at.day || is_overnight(one)));
@@ -204,6 +212,18 @@ impl<'a> Report<'a> {
         let may_correct = level::allows(at.context.level, level::LEDGERS);
         if !late && last == Move::Finished || !may_correct && (late || ticket.state.is_final()) {
             return Err(wrong_state(&ticket.state, "a visit that has not finished"));
+        }
+        // The system's call goes unanswered while a clerk serves the visitor.
+        let is_with_clerk =
+            matches!(ticket.state, TicketState::InService { .. }) && ticket.source() == Source::Own;
+        let takes_away = is_call || is_end(what) || ticket.state.occupies() != Some(&window);
+        if may_correct
+            && !late
+            && is_with_clerk
+            && takes_away
+            && !matches!(what, Move::Begun | Move::Finished)
+        {
+            return Err(wrong_state(&ticket.state, "a visitor whom no clerk is serving"));
         }
         if timeline.steps.len() >= STEPS_MAX && (late || !is_end(what) || is_end(last)) {
             return Err(refuse(TICKET_LIMIT).with("events", format!("at most {STEPS_MAX}")));
