@@ -4,7 +4,7 @@
 //! Runs `okno-faulty`, which is `okno` built with the feature `test-faults`: documents with certain notes panic. The
 //! feature is absent from every other build.
 
-use okno_client::{CallError, v1 as proto};
+use okno_client::{CallError, CallOptions, v1 as proto};
 use okno_e2e::desk::{self, Desk};
 use okno_e2e::eventually;
 use okno_e2e::{PATIENCE, cluster::Cluster};
@@ -88,6 +88,18 @@ async fn a_panicking_case_is_quarantined_and_its_neighbour_keeps_responding() {
     println!("the slowest answer of the neighbour took {slowest:?}; {aim:?} is the aim");
     let healthy = officer.once(desk::document(&faulty, "после")).await.unwrap_err();
     assert_eq!(healthy.reason(), quarantined.reason());
+
+    // A register does not report success while the case has not answered.
+    let open = proto::OpenTransferRequest {
+        office: okno_e2e::people::QUIET_OFFICE.into(),
+        authority: "rosreestr".into(),
+        ..Default::default()
+    };
+    let transfer_id = officer.call(open).await.unwrap().transfer.unwrap().transfer_id;
+    let add = proto::AddToTransferRequest { transfer_id, case: faulty.clone(), ..Default::default() };
+    let options = CallOptions { deadline: Some(Duration::from_secs(2)), once: true, ..Default::default() };
+    let added = officer.client.call_with(add, options).await.map(|answer| answer.response);
+    assert!(matches!(added, Err(CallError::Unknown(_))), "{added:?}");
 
     // The quarantine is replicated: it outlives the leader. Reads go on.
     let leader = cluster.leader().await;

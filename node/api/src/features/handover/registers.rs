@@ -409,6 +409,10 @@ impl NodeWrite {
     ) -> Result<(v1::Transfer, Option<v1::TransferLine>, Option<v1::WriteMeta>)> {
         let answered = |transfer: &Transfer| transfer.line(case).is_none_or(|line| !line.awaited);
         let (transfer, meta) = self.transfer_command(id, command, answered).await?;
+        if !answered(&transfer) {
+            // The case may yet refuse. A retry with the same request id waits again.
+            return Err(Failure::Unknown { reason: "DEADLINE_EXCEEDED".to_owned() });
+        }
         let line = transfer.line(case);
         if let Some(refusal) = line.and_then(|line| line.declined.clone()) {
             return Err(Failure::Refused(refusal));
