@@ -144,7 +144,9 @@ dist: setup-source ## build the programs that are shipped and measured, optimise
 dist-node: setup-source ## build only an optimised `okno`, incrementally and without link-time optimisation, for tuning
 	$(WITH_BITCODE) CARGO_INCREMENTAL=1 CARGO_PROFILE_DIST_CODEGEN_UNITS=16 cargo build --locked --profile dist $(SHIPPED) --bin okno
 
+# The pages link to the manual once it is built.
 run: setup ## start three nodes on loopback, run a demo that kills the leader, and serve the pages
+	@$(MAKE) manual </dev/null >$(CARGO_TARGET_DIR)/manual.log 2>&1 &
 	$(COMPILE) build $(WORKSPACE) --bin okno --bin okno-signer --bin okno-state --bin okno-smev $(TEST_FEATURES)
 	if [ -t 1 ]; then $(BIN)/okno dev; else $(BIN)/okno dev --once; fi
 

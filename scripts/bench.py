@@ -65,8 +65,8 @@ class Okno:
                 before, after = settings.read_text().split("record_reads = true")
                 settings.write_text(f"{before}record_reads = false{after}")
         dev = stack.enter_context(running([binaries / "okno", "dev", "--dir", folder / "okno"], log))
-        # The demo runs first and then hashes its accounts' passwords. Its last lines name the public site.
-        wait_for("the start of Okno", lambda: dev.poll() is not None or "/public" in log.read_text())
+        # The demo runs first and then hashes its accounts' passwords. Its last line has the password.
+        wait_for("the start of Okno", lambda: dev.poll() is not None or "okno-okno-okno" in log.read_text())
         if dev.poll() is not None:
             sys.exit(log.read_text())
         self.file = json.loads((folder / "okno/dev.json").read_text())

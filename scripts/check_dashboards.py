@@ -25,7 +25,7 @@ OPS = Path(__file__).resolve().parent.parent / "ops"
 DEADLINE_S = 600
 # The nodes refresh the age of the backup every five seconds.
 LAST_SCRAPES_S = 15
-DEMO_END = "Картина дня"
+DEMO_END = "The reports of"
 # These queries must be valid, but may return nothing.
 MAY_BE_EMPTY = {
     "overview / Failed calls / {{code}}": "it hides zero rates, and calls of the demo fail only by chance",
@@ -119,7 +119,7 @@ def play_demo(programs: Path, work: Path) -> None:
         with (work / "backup.log").open("a") as output:
             return subprocess.call(backup, stdout=output, stderr=output, timeout=DEADLINE_S) == 0
 
-    with running([programs / "okno", "dev", "--dir", work], log, is_done):
+    with running([programs / "okno", "dev", "--verbose", "--lang", "en", "--dir", work], log, is_done):
         time.sleep(LAST_SCRAPES_S)
 
 

@@ -74,8 +74,8 @@ class Demo:
         self.programs, self.folder, self.stack = programs, folder, stack
         log = folder.with_suffix(".log")
         self.process = stack.enter_context(running(log, programs / "okno", "dev", "--dir", folder))
-        # The board's link is the demo's last line.
-        eventually("the demo", lambda: self.process.poll() is not None or b"kind=board" in log.read_bytes(), 600)
+        # The password is in the demo's last line.
+        eventually("the demo", lambda: self.process.poll() is not None or b"okno-okno-okno" in log.read_bytes(), 600)
         if self.process.returncode is not None:
             raise Failure(log.read_text(encoding="utf-8"))
         self.nodes = json.loads((folder / "dev.json").read_bytes())["nodes"]

@@ -53,7 +53,7 @@ expect_files() {
 
 # Checks the output of `okno dev --once`, which succeeds even if it has to leave out the signer.
 expect_whole_demo() {
-    grep -q 'подпись проверена' "$1" || fail "the demo verified no GOST signature: $(tail -n 30 "$1")"
+    grep -q -e 'подпись проверена' -e 'signature is verified' "$1" || fail "the demo verified no GOST signature: $(tail -n 30 "$1")"
 }
 
 # Runs the main job with the installed programs: three nodes serve visitors, lose their leader and query the state.

@@ -103,7 +103,7 @@ def main(programs, *checks):
     with tempfile.TemporaryDirectory() as cluster:
         dev = manual.shell("exec " + manual.blocks("portal.md")[1], cluster, 3600)
         try:
-            manual.wait_for(dev, "Кластер работает")
+            manual.wait_for(dev, ("Open ", "Откройте "))
             for check in checks:
                 with Rig(cluster, commands["rust"]) as rust, Rig(cluster, commands["python"]) as python:
                     globals()[check]({"rust": rust, "python": python})

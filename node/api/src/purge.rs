@@ -66,7 +66,7 @@ impl NodeBackend {
     }
 
     /// Removes the remains of every record that was erased before the call from this node's data directory. It
-    /// rewrites the whole database, so it can take hours. It does nothing if no record was ever erased.
+    /// rewrites much of the database, so it can take hours. It does nothing if no record was ever erased.
     /// The database that a forced recovery set aside stays for a day, so that the recovery can be undone.
     pub async fn purge(self: &Arc<Self>) -> Result<(), Failure> {
         self.purge_keeping(RECOVERY_COPY_KEPT).await

@@ -1,6 +1,10 @@
 //! Fills in the application of the demo case, and displays the answers as the cluster stored them.
 
-use crate::{client::DemoClient, fixtures, terminal::Terminal};
+use crate::{
+    client::DemoClient,
+    fixtures,
+    terminal::{Terminal, tr},
+};
 use anyhow::{Context, Result, anyhow};
 use okno_application::{Answers, Form};
 use okno_client::v1 as proto;
@@ -26,10 +30,15 @@ pub async fn show(terminal: &Terminal, officer: &DemoClient, case: &str) -> Resu
     let stored = officer.read(request).await.context("reading the answers")?;
     let answers = okno_application::parse_answers(&stored.answers_json)
         .map_err(|problem| anyhow!("the answers of case {case} cannot be read: {}", problem.en))?;
-    terminal.step(&format!("Заявление заполнено по форме редакции {}:", stored.edition));
+    let edition = stored.edition;
+    terminal.detail(&tr!(
+        terminal,
+        "Заявление заполнено по форме редакции {edition}:",
+        "The application is filled in, on the form of edition {edition}:"
+    ));
     for line in okno_application::lines(&parse_form(&stored.form_json)?, &answers, false) {
         let value = line.value.map(|value| format!(": {value}")).unwrap_or_default();
-        terminal.plain(&format!("          │ {}{}{value}", "  ".repeat(line.depth), line.label));
+        terminal.quote(&format!("{}{}{value}", "  ".repeat(line.depth), line.label));
     }
     Ok(())
 }

@@ -8,7 +8,7 @@ use crate::{
     fixtures,
     ledger::Ledger,
     prepare::{DevFile, NodeEntry},
-    terminal::{Terminal, decimal},
+    terminal::{Terminal, tr},
 };
 use anyhow::{Context, Result, bail};
 use okno_client::v1 as proto;
@@ -67,7 +67,11 @@ requests = [{{ channel = "{CHANNEL}", kind = "extract" }}]
 pub async fn install(admin: &DemoClient, service: &str, terminal: &Terminal) -> Result<()> {
     let version =
         admin.install_module("register.toml", module(service)).await.context("installing a module")?;
-    terminal.step(&format!("Установлен модуль обмена: канал {CHANNEL}, версия настроек {version}"));
+    terminal.detail(&tr!(
+        terminal,
+        "Установлен модуль обмена: канал {CHANNEL}, версия настроек {version}",
+        "A module is installed: channel {CHANNEL}, version {version} of the settings"
+    ));
     Ok(())
 }
 
@@ -150,7 +154,7 @@ pub struct ChannelDemo<'a> {
 
 impl ChannelDemo<'_> {
     pub async fn play(&self, cluster: &DevCluster) -> Result<()> {
-        let say = |text: String| self.terminal.step(&text);
+        let t = self.terminal;
         let before = cluster.admin().channel(CHANNEL).await.context("reading the channel")?;
         let case = self.accepted_case("channel").await?;
         let started = Instant::now();
@@ -159,14 +163,22 @@ impl ChannelDemo<'_> {
             .await
             .context("asking the channel")?;
         let host = host(&cluster.file)?.id;
-        say(format!("Дело {case} спрашивает по каналу {CHANNEL}; коннектор при узле {host} берёт запрос"));
+        t.step(&tr!(
+            t,
+            "Дело {case} спрашивает по каналу {CHANNEL}; коннектор при узле {host} берёт запрос",
+            "Case {case} asks through channel {CHANNEL}, and the connector of node {host} takes the request"
+        ));
         let failed = self
             .poll_until("the connector's failure", || async {
                 let now = cluster.admin().channel(CHANNEL).await.context("reading the channel")?;
                 Ok((now.failed_total > before.failed_total).then_some(now))
             })
             .await?;
-        say(format!("С первого раза не вышло: {FAILURE}; канал повторит запрос сам"));
+        t.step(&tr!(
+            t,
+            "С первого раза не вышло: {FAILURE}; канал повторит запрос сам",
+            "The first attempt fails, and the channel repeats the request"
+        ));
         let exchange = self.poll_until("the channel's answer", || self.answered_exchange(&case)).await?;
         let now = cluster.admin().channel(CHANNEL).await.context("reading the channel")?;
         let (dispatched, ended) =
@@ -176,10 +188,18 @@ impl ChannelDemo<'_> {
                 "a request that failed once was handed out {dispatched} times and ended {ended} times: {failed:?}"
             );
         }
-        let seconds = decimal(started.elapsed().as_secs_f64(), 1);
-        say(format!("Ответ пришёл в дело через {seconds} с, попыток: {dispatched}"));
+        let time = t.since(started);
+        t.step(&tr!(
+            t,
+            "Ответ пришёл в дело через {time}, попыток: {dispatched}",
+            "The answer reaches the case after {time} and {dispatched} attempts"
+        ));
         let hash = self.verify_bodies(&case, &exchange).await?;
-        say(format!("Запрос и ответ хранятся байт в байт, SHA-256 ответа {hash}…"));
+        t.step(&tr!(
+            t,
+            "Запрос и ответ хранятся байт в байт, SHA-256 ответа {hash}…",
+            "The request and the answer are kept byte for byte; the answer's SHA-256 is {hash}…"
+        ));
         self.record_steps(&case).await
     }
 

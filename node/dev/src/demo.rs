@@ -1,28 +1,43 @@
-//! Sets up manual use of a development cluster's pages: user accounts, and devices to enrol.
+//! Sets up manual use of a development cluster's pages: accounts, sample content and the manual.
 
-use crate::{cluster::DevCluster, fixtures, terminal::Terminal};
+use crate::{
+    cluster::DevCluster,
+    entrance::Entrance,
+    fixtures,
+    prepare::{self, DevFile},
+};
 use anyhow::{Context, Result};
 use okno_client::{Client, OnBehalf, v1 as proto};
+use okno_text::{Language, Role};
 use proto::AccountKind;
 
 /// The password of all demo accounts. A development cluster listens only on the loopback address.
-const PASSWORD: &str = "okno-okno-okno";
+pub const PASSWORD: &str = "okno-okno-okno";
+pub const PEOPLE: [(&str, Role); 8] = [
+    (fixtures::STORY_OFFICER, Role::Officer),
+    (fixtures::HEAD, Role::Head),
+    (fixtures::ADMINISTRATOR, Role::Administrator),
+    (fixtures::SECURITY_OFFICER, Role::Security),
+    (fixtures::DIRECTOR, Role::Director),
+    (fixtures::COURIER, Role::Courier),
+    (fixtures::CALL_OPERATOR, Role::CallOperator),
+    (fixtures::AUTHORITY_CLERK, Role::Authority),
+];
 
-/// Creates the accounts and sample content, and prints how to sign in.
-pub async fn open(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
+/// Makes the nodes serve the site that `make manual` builds beside the programs' folder, unless a package has
+/// installed them.
+pub fn configure_manual(file: &DevFile) -> Result<()> {
+    let program = std::env::current_exe().context("finding this program's own file")?;
+    let Some(folder) = program.parent().filter(|folder| !folder.starts_with("/usr")) else { return Ok(()) };
+    let site = folder.with_file_name("manual").display().to_string();
+    file.nodes.iter().try_for_each(|node| prepare::set(node, "web", "manual", &site))
+}
+
+/// Creates the accounts and sample content, and returns the address of the start page.
+pub async fn open(cluster: &DevCluster, l: Language) -> Result<String> {
     let admin = cluster.client("admin", "dev")?.into_client();
     let pages = cluster.client("web", "pages")?.into_client();
-    let home = &cluster.file.nodes.first().context("no nodes")?.pages;
-    let people = [
-        (fixtures::STORY_OFFICER, "специалист"),
-        (fixtures::HEAD, "руководитель"),
-        (fixtures::ADMINISTRATOR, "администратор"),
-        (fixtures::SECURITY_OFFICER, "специалист по безопасности"),
-        (fixtures::DIRECTOR, "директор сети"),
-        (fixtures::COURIER, "курьер"),
-        (fixtures::CALL_OPERATOR, "оператор колл-центра"),
-        (fixtures::AUTHORITY_CLERK, "сотрудник ведомства"),
-    ];
+    let home = cluster.file.nodes.first().context("no nodes")?.pages.clone();
     for person in fixtures::further_people() {
         admin
             .call(proto::PutPersonRequest { meta: None, person: Some(person) })
@@ -44,32 +59,25 @@ pub async fn open(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
             .await
             .context("adding an office's details")?;
     }
-    for (id, _) in people {
+    for (id, _) in PEOPLE {
         create_account(&admin, &pages, id).await.with_context(|| format!("opening the account of {id}"))?;
     }
     crate::samples::fill(&admin).await.context("putting in examples of registers and guides")?;
-    terminal.plain("");
-    terminal.plain(&format!("Страницы: {home} — пароль у всех {PASSWORD}"));
-    for (id, role) in people {
-        terminal.plain(&format!("  {id:<10} {role}"));
-    }
-    terminal.plain(&format!("Сайт для посетителей, без входа: {home}/public"));
-    terminal.plain(&format!("Открытые реестры, без входа: {home}/open"));
-    terminal.plain("Устройства, каждое в своём окне браузера (ссылка действует один раз):");
-    let devices = [
-        (AccountKind::Workstation, "workstation", "ws-tikhaya-1", "рабочее место у окна 1, для специалиста"),
-        (AccountKind::Kiosk, "kiosk", fixtures::STORY_KIOSK, "терминал выдачи талонов"),
-        (AccountKind::Board, "board", "board-tikhaya", "табло"),
-    ];
-    for (kind, name, id, label) in devices {
-        let code = okno_client::new_code(12);
-        put_account(&admin, kind, id, &code).await?;
-        terminal.plain(&format!("  {home}/device?kind={name}&name={id}&code={code}  {label}"));
-    }
-    Ok(())
+    Entrance { admin, pages, home, l }.serve().await
 }
 
-async fn put_account(admin: &Client, kind: AccountKind, id: &str, password: &str) -> Result<()> {
+/// Returns the session of a person, or the key of a device.
+pub async fn sign_in(pages: &Client, kind: AccountKind, id: &str, password: &str) -> Result<String> {
+    let secret = [uuid::Uuid::new_v4(), uuid::Uuid::new_v4()].map(|half| half.simple().to_string()).concat();
+    let (kind, id, password) = (kind.into(), id.to_owned(), password.to_owned());
+    Ok(pages
+        .call(proto::SignInRequest { kind, id, password, secret, ..Default::default() })
+        .await?
+        .response
+        .session)
+}
+
+pub async fn put_account(admin: &Client, kind: AccountKind, id: &str, password: &str) -> Result<()> {
     let request = proto::PutAccountRequest {
         kind: kind.into(),
         id: id.to_owned(),
@@ -84,10 +92,7 @@ async fn put_account(admin: &Client, kind: AccountKind, id: &str, password: &str
 async fn create_account(admin: &Client, pages: &Client, id: &str) -> Result<()> {
     let first = uuid::Uuid::new_v4().simple().to_string();
     put_account(admin, AccountKind::Operator, id, &first).await?;
-    let secret = [uuid::Uuid::new_v4(), uuid::Uuid::new_v4()].map(|half| half.simple().to_string()).concat();
-    let sign_in =
-        proto::SignInRequest { id: id.to_owned(), password: first.clone(), secret, ..Default::default() };
-    let session = pages.call(sign_in).await?.response.session;
+    let session = sign_in(pages, AccountKind::Operator, id, &first).await?;
     let own = pages.on_behalf(OnBehalf { session, ..OnBehalf::default() });
     let change = proto::SetPasswordRequest {
         old_password: first,

@@ -30,6 +30,7 @@ pub const AUTHORITY_CLERK: &str = "yasenev";
 /// The workstation at `STORY_WINDOW`.
 pub const STORY_WORKSTATION: &str = "ws-tikhaya-3";
 pub const STORY_KIOSK: &str = "hall-tikhaya";
+pub const STORY_BOARD: &str = "board-tikhaya";
 pub const BUSY_KIOSK: &str = "hall-rechnaya";
 /// The number of the receipt with which the narrated visitor paid the fee.
 pub const PAYMENT: &str = "0000001";
@@ -64,7 +65,7 @@ pub fn identities() -> Vec<(&'static str, String)> {
         ("workstation", STORY_WORKSTATION.into()),
         ("kiosk", STORY_KIOSK.into()),
         ("kiosk", BUSY_KIOSK.into()),
-        ("board", "board-tikhaya".into()),
+        ("board", STORY_BOARD.into()),
         ("connector", "smev".into()),
         ("portal", "region".into()),
         ("auditor", "revizor".into()),

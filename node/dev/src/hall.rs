@@ -7,7 +7,7 @@ use crate::{
     cluster::DevCluster,
     fixtures,
     ledger::Ledger,
-    terminal::{Terminal, decimal},
+    terminal::{Terminal, tr},
     workstation::{Workstation, wait_for_window},
 };
 use anyhow::{Context, Result, bail};
@@ -18,7 +18,6 @@ use std::time::Instant;
 const GRACE_SECONDS: u32 = 3;
 /// The window that calls the visitor after the workstation fails.
 const OTHER_WINDOW: &str = "1";
-const BOARD: &str = "board-tikhaya";
 
 pub struct HallDemo<'a> {
     pub terminal: &'a Terminal,
@@ -32,17 +31,18 @@ impl HallDemo<'_> {
     /// Runs the hall demo. `station` is the workstation at the story's window, which the demo disconnects.
     pub async fn play(&self, cluster: &DevCluster, station: Workstation) -> Result<()> {
         let (office, window) = (fixtures::STORY_OFFICE, fixtures::STORY_WINDOW);
-        let say = |text: String| self.terminal.step(&text);
+        let t = self.terminal;
         self.settings(cluster).await?;
         for window in [OTHER_WINDOW, window] {
             self.officer.clear_window(office, window, self.ledger).await.context("clearing a window")?;
         }
 
-        let mut watch = cluster.client("board", BOARD)?.board(office);
+        let mut watch = cluster.client("board", fixtures::STORY_BOARD)?.board(office);
         let mut board = Board::default();
         let update = watch.next().await.context("watching the board")?;
         board.take(&update);
-        say(format!("Табло зала показывает узел {}", update.served_by));
+        let node = update.served_by;
+        t.step(&tr!(t, "Табло зала показывает узел {node}", "Node {node} serves the hall board"));
 
         let ticket = self
             .kiosk
@@ -70,14 +70,27 @@ impl HallDemo<'_> {
             }
             board.take(&watch.next().await.context("watching the board")?);
         };
-        say(format!("Табло: {} → окно {window}; в зале звучит «{spoken}»", ticket.number));
+        let number = &ticket.number;
+        t.step(&tr!(
+            t,
+            "Табло: {number} → окно {window}; в зале звучит «{spoken}»",
+            "The board shows {number} → window {window}, and says «{spoken}»"
+        ));
 
         drop(station);
         let died = Instant::now();
-        say(format!("Рабочее место окна {window} внезапно отключилось"));
+        t.step(&tr!(
+            t,
+            "Рабочее место окна {window} внезапно отключилось",
+            "The workstation of window {window} dies"
+        ));
         wait_for_window(self.officer, "the window that is left alone", |desk| desk.unattended).await?;
-        let seconds = decimal(died.elapsed().as_secs_f64(), 1);
-        say(format!("Через {seconds} с окно {window} отмечено: за ним никого нет"));
+        let time = t.since(died);
+        t.step(&tr!(
+            t,
+            "Через {time} окно {window} отмечено: за ним никого нет",
+            "After {time}, window {window} is marked as unattended"
+        ));
         wait_for_window(self.officer, "the visitor who goes back", |desk| desk.ticket.is_none()).await?;
         let again = self
             .officer
@@ -87,12 +100,20 @@ impl HallDemo<'_> {
         if again.number != ticket.number {
             bail!("ticket {} was not at the head of the queue: {} was", ticket.number, again.number);
         }
-        say(format!("Посетитель вернулся в начало очереди и вызван к окну {OTHER_WINDOW}"));
+        t.step(&tr!(
+            t,
+            "Посетитель вернулся в начало очереди и вызван к окну {OTHER_WINDOW}",
+            "The visitor is first in the queue again, and is called to window {OTHER_WINDOW}"
+        ));
         self.officer.begin_service(self.ledger, &again, OTHER_WINDOW).await.context("beginning to serve")?;
         self.officer.finish_service(self.ledger, &again, OTHER_WINDOW).await.context("finishing to serve")?;
 
         let _station = Workstation::attach(cluster, self.officer).await?;
-        say(format!("Рабочее место вернулось, окно {window} снова принимает"));
+        t.step(&tr!(
+            t,
+            "Рабочее место вернулось, окно {window} снова принимает",
+            "The workstation is back, and window {window} serves again"
+        ));
         Ok(())
     }
 

@@ -10,6 +10,7 @@ mod channel;
 mod client;
 mod cluster;
 mod demo;
+mod entrance;
 mod fixtures;
 mod hall;
 mod hours;
@@ -32,7 +33,7 @@ mod writers;
 
 pub use fixtures::CLUSTER;
 
-use crate::terminal::Terminal;
+use crate::terminal::{Terminal, tr};
 use anyhow::{Context, Result, bail};
 use std::{
     path::{Path, PathBuf},
@@ -71,13 +72,19 @@ pub struct DevArgs {
     /// Repeat the random choices of an earlier run, using the seed that it printed.
     #[arg(long, value_name = "NUMBER")]
     pub seed: Option<u64>,
+    /// The language of the output. By default, it is Russian in a Russian locale, and English otherwise.
+    #[arg(long, value_name = "LANG", value_parser = ["ru", "en"])]
+    pub lang: Option<String>,
+    /// Tell every step, and also show a lost workstation, a repeated request and the day's reports.
+    #[arg(long)]
+    pub verbose: bool,
 }
 
 /// Runs `okno dev`. The exit code is 0 if every node has every acknowledged write exactly once, and 1 if not
 /// or if the cluster could not run. Call it on the main thread, outside any runtime, because child processes
 /// die with the thread that spawned them.
 pub fn run(arguments: &DevArgs) -> ExitCode {
-    let terminal = Terminal::new();
+    let terminal = Terminal::new(arguments.lang.as_deref(), arguments.verbose);
     let outcome = (|| {
         if !NODES.contains(&arguments.nodes) {
             bail!("--nodes must be between {} and {}", NODES.start(), NODES.end());
@@ -89,7 +96,7 @@ pub fn run(arguments: &DevArgs) -> ExitCode {
             return Ok(());
         }
         if let Some(port) = arguments.scanner {
-            return runtime()?.block_on(scanner::run(port));
+            return runtime()?.block_on(scanner::run(port, &terminal));
         }
         if arguments.connector {
             let directory = arguments.dir.as_deref().context("--connector needs --dir")?;
@@ -107,7 +114,12 @@ pub fn run(arguments: &DevArgs) -> ExitCode {
             match &outcome {
                 Ok(()) => remove(&directory, &terminal),
                 Err(_) => {
-                    terminal.plain(&format!("Журналы и данные узлов оставлены в {}", directory.display()))
+                    let directory = directory.display();
+                    terminal.plain(&tr!(
+                        terminal,
+                        "Журналы и данные узлов оставлены в {directory}",
+                        "The nodes' logs and data stay in {directory}"
+                    ));
                 }
             }
         }
@@ -132,19 +144,25 @@ fn temporary_directory() -> Result<PathBuf> {
     Ok(std::env::temp_dir().join(name))
 }
 
-/// Removes the temporary directory, after moving the printed sheets out of it so that the user can still open
-/// them.
+/// Removes the temporary directory. The printed sheets that `--verbose` has named are moved out of it first.
 fn remove(directory: &Path, terminal: &Terminal) {
-    for (file, what) in [
-        ("application.html", "Заявление из рассказа осталось"),
-        ("receipt.html", "Расписка из рассказа осталась"),
-    ] {
+    for file in ["application.html", "receipt.html"] {
         let kept = directory.with_extension(file);
-        if std::fs::rename(directory.join(file), &kept).is_ok() {
-            terminal.plain(&format!("{what} в {}", kept.display()));
+        if terminal.verbose && std::fs::rename(directory.join(file), &kept).is_ok() {
+            let kept = kept.display();
+            terminal.plain(&tr!(
+                terminal,
+                "Напечатанный лист остался в {kept}",
+                "A printed sheet stays in {kept}"
+            ));
         }
     }
     if let Err(error) = std::fs::remove_dir_all(directory) {
-        terminal.plain(&format!("Не удалось удалить {}: {error}", directory.display()));
+        let directory = directory.display();
+        terminal.plain(&tr!(
+            terminal,
+            "Не удалось удалить {directory}: {error}",
+            "{directory} cannot be removed: {error}"
+        ));
     }
 }

@@ -7,11 +7,10 @@ use crate::{
     fixtures::{self, STORY_OFFICE},
     hours,
     ledger::Ledger,
-    terminal::Terminal,
+    terminal::{Terminal, tr},
 };
 use anyhow::{Context, Result};
 use okno_client::v1::{self as proto, CaseState, advance_case_request::Step};
-use okno_text::counted;
 
 /// The number from which the applicants' СНИЛС and passport numbers are derived.
 const FIRST_PERSON: u32 = 200;
@@ -93,10 +92,12 @@ pub async fn fill(
     for service in WAITING {
         officer.take_ticket(ledger, STORY_OFFICE, service).await.context("taking a ticket")?;
     }
-    terminal.step(&format!(
-        "В центре идёт обычный день: {} на разных шагах, в очереди {}",
-        counted(SAMPLES.len() as u64, ["дело", "дела", "дел"]),
-        counted(WAITING.len() as u64, ["посетитель", "посетителя", "посетителей"])
+    let cases = terminal.counted(SAMPLES.len(), ["дело", "дела", "дел"], "case");
+    let visitors = terminal.counted(WAITING.len(), ["посетитель", "посетителя", "посетителей"], "visitor");
+    terminal.step(&tr!(
+        terminal,
+        "В центре идёт обычный день: {cases} на разных шагах, в очереди {visitors}",
+        "The centre has an ordinary day: {cases} at various steps, and {visitors} in the queue"
     ));
     Ok(())
 }

@@ -28,7 +28,7 @@ pub const CONTEXT_FILE: &str = "oknoctl.toml";
 
 /// The parent domain of the nodes' pages. Each node has its own host name, as in production, because browsers
 /// scope cookies by name and not by port. Browsers resolve all names under `localhost` to the local host.
-const PAGES_DOMAIN: &str = "okno.localhost";
+pub const PAGES_DOMAIN: &str = "okno.localhost";
 /// The made-up region's emblem, which lies beside each node's settings.
 const EMBLEM_FILE: &str = "emblem.svg";
 
@@ -256,6 +256,20 @@ fn write_settings(node: &NodeEntry, overrides: &serde_json::Value) -> Result<()>
         "# Settings of node {} of a development cluster, as `okno dev` wrote them.\n{all}",
         node.id
     ))
+}
+
+/// Sets a key of a section in a node's settings.
+pub fn set(node: &NodeEntry, section: &str, key: &str, value: &str) -> Result<()> {
+    let change = || {
+        let text = std::fs::read_to_string(&node.settings)?;
+        let mut table: toml::Table = text.parse()?;
+        let own = table.entry(section).or_insert_with(|| toml::Table::new().into());
+        own.as_table_mut().context("a section is a table")?.insert(key.into(), value.into());
+        let heading: String =
+            text.lines().take_while(|line| line.starts_with('#')).map(|line| format!("{line}\n")).collect();
+        anyhow::Ok(std::fs::write(&node.settings, heading + &toml::to_string(&table)?)?)
+    };
+    change().with_context(|| format!("in {}", node.settings.display()))
 }
 
 /// Creates a node's data directory as an administrator would, by running `okno init` with the full list of

@@ -1,7 +1,10 @@
 //! Prints the application and the receipt of the demo case. Each is rendered from its template, stored with
 //! the case, and saved as an HTML file.
 
-use crate::{client::DemoClient, terminal::Terminal};
+use crate::{
+    client::DemoClient,
+    terminal::{Terminal, tr},
+};
 use anyhow::{Context, Result, ensure};
 use okno_client::v1 as proto;
 use std::{
@@ -16,16 +19,24 @@ const POLL: Duration = Duration::from_millis(100);
 
 pub async fn application(terminal: &Terminal, officer: &DemoClient, case: &str, folder: &Path) -> Result<()> {
     let (_, path) = print(officer, case, "application", folder).await?;
-    terminal.step(&format!("Заявление напечатано и сохранено в деле: {}", path.display()));
+    let path = path.display();
+    terminal.detail(&tr!(
+        terminal,
+        "Заявление напечатано и сохранено в деле: {path}",
+        "The application is printed, and kept in the case: {path}"
+    ));
     Ok(())
 }
 
 pub async fn receipt(terminal: &Terminal, officer: &DemoClient, case: &str, folder: &Path) -> Result<()> {
     let (sheet, path) = print(officer, case, "receipt", folder).await?;
-    terminal.step(&format!("Расписка напечатана и сохранена в деле: {}", path.display()));
-    for line in okno_templates::text_of(&sheet).lines() {
-        terminal.plain(&format!("          │ {line}"));
-    }
+    let path = path.display();
+    terminal.detail(&tr!(
+        terminal,
+        "Расписка напечатана и сохранена в деле: {path}",
+        "The receipt is printed, and kept in the case: {path}"
+    ));
+    okno_templates::text_of(&sheet).lines().for_each(|line| terminal.quote(line));
     Ok(())
 }
 

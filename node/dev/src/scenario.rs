@@ -13,14 +13,13 @@ use crate::{
     office,
     smev::SmevDemo,
     story::Story,
-    terminal::{Terminal, decimal},
+    terminal::{Terminal, tr},
     verify,
     workstation::Workstation,
     writers::Writer,
 };
 use anyhow::{Context, Result, bail};
 use okno_client::v1 as proto;
-use okno_text::counted;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use std::{
     cell::Cell,
@@ -41,6 +40,7 @@ const DOWNTIME: Duration = Duration::from_millis(1_500);
 const NEXT_WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(5);
+const WRITES: [&str; 3] = ["шаг", "шага", "шагов"];
 /// The interval between checks for exited nodes while the cluster is left running.
 const WATCH_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -50,8 +50,9 @@ pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> 
     let mut terminate = signal(SignalKind::terminate()).context("listening for SIGTERM")?;
     let mut cluster = DevCluster::open(directory, arguments.nodes)?;
     channel::configure_connector(&cluster.file)?;
+    demo::configure_manual(&cluster.file)?;
     let admin = cluster.client("admin", "dev")?;
-    let mut state = SmevDemo::start(&cluster.file).await;
+    let mut state = SmevDemo::start(&cluster.file, terminal).await;
     let local = LocalSet::new();
     let played = tokio::select! {
         played = local.run_until(play(arguments, &mut cluster, &mut state, terminal)) => played.map(|()| true),
@@ -62,11 +63,21 @@ pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> 
     drop(local);
     let stays = matches!(played, Ok(true)) && !arguments.once;
     if stays {
-        print_usage(&cluster, terminal);
-        state.iter().for_each(|state| state.print_usage(terminal));
-        if let Err(error) = demo::open(&cluster, terminal).await {
-            terminal.step(&format!("Войти на страницы не получится: {error:#}"));
-        }
+        let opened = demo::open(&cluster, terminal.l).await;
+        print_usage(&cluster, state.as_ref().ok(), terminal);
+        let password = demo::PASSWORD;
+        terminal.plain(&match opened {
+            Ok(address) => tr!(
+                terminal,
+                "\nОткройте {address} — пароль у всех {password}",
+                "\nOpen {address} (everybody's password is {password})"
+            ),
+            Err(error) => tr!(
+                terminal,
+                "Войти на страницы не получится: {error:#}",
+                "Nobody can sign in to the pages: {error:#}"
+            ),
+        });
         tokio::select! {
             () = report_exits(&mut cluster, terminal) => {}
             () = hours::keep_open(&admin) => {}
@@ -74,13 +85,17 @@ pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> 
             _ = terminate.recv() => {}
         }
     }
-    terminal.step("Узлы останавливаются…");
+    terminal.detail(terminal.l.t("Узлы останавливаются…", "The nodes are stopping…"));
     if let Ok(state) = &mut state {
         state.stop().await;
     }
     let bad = cluster.stop_all().await;
     if !bad.is_empty() {
-        terminal.step(&format!("Не остановились сами или завершились с ошибкой: узлы {bad:?}"));
+        terminal.step(&tr!(
+            terminal,
+            "Не остановились сами или завершились с ошибкой: узлы {bad:?}",
+            "These nodes failed, or had to be killed: {bad:?}"
+        ));
     }
     match played {
         Err(error) => Err(error),
@@ -89,7 +104,7 @@ pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> 
             bail!("nodes {bad:?} did not stop cleanly on SIGTERM")
         }
         Ok(true) => {
-            terminal.step("Все узлы остановлены");
+            terminal.step(terminal.l.t("Все узлы остановлены", "All nodes have stopped"));
             Ok(())
         }
     }
@@ -102,21 +117,34 @@ async fn play(
     terminal: &Terminal,
 ) -> Result<()> {
     let seed = arguments.seed.unwrap_or_else(|| rand::thread_rng().r#gen::<u32>().into());
-    let run = format!("{:08x}", rand::thread_rng().r#gen::<u32>());
-    let nodes = cluster.node_ids();
-    terminal.plain(&format!(
-        "Okno: {} на этом компьютере, каталог {}",
-        counted(nodes.len() as u64, ["узел", "узла", "узлов"]),
-        cluster.file.directory.display()
+    let run = rand::thread_rng().gen_range(10_000_000..100_000_000).to_string();
+    let nodes = terminal.counted(cluster.node_ids().len(), ["узел", "узла", "узлов"], "node");
+    let directory = cluster.file.directory.display();
+    terminal.plain(&tr!(
+        terminal,
+        "Okno: {nodes} на этом компьютере, каталог {directory}",
+        "Okno runs {nodes} on this computer, in {directory}"
     ));
-    terminal.plain(&format!("Случайный выбор этого запуска повторит ключ --seed {seed}"));
+    terminal.plain(&tr!(
+        terminal,
+        "Этот запуск повторит ключ --seed {seed}, а все шаги покажет --verbose",
+        "--seed {seed} repeats this run, and --verbose tells every step"
+    ));
     cluster.start_all()?;
-    for node in cluster.file.nodes.clone() {
-        let pid = cluster.pid(node.id).unwrap_or_default();
-        terminal.step(&format!("Узел {} запущен: {}, процесс {pid}", node.id, node.endpoint));
+    for node in &cluster.file.nodes {
+        let (id, endpoint, pid) = (node.id, &node.endpoint, cluster.pid(node.id).unwrap_or_default());
+        terminal.detail(&tr!(
+            terminal,
+            "Узел {id} запущен: {endpoint}, процесс {pid}",
+            "Node {id} has started: {endpoint}, process {pid}"
+        ));
     }
     let (leader, term) = cluster.wait_ready().await?;
-    terminal.step(&format!("Узлы нашли друг друга, ведёт узел {leader} (срок {term})"));
+    terminal.step(&tr!(
+        terminal,
+        "Узлы нашли друг друга, ведёт узел {leader} (срок {term})",
+        "The nodes have elected node {leader} as their leader (term {term})"
+    ));
 
     // The catalogue's forms and fees need the newest feature level.
     cluster.wait_level().await?;
@@ -128,9 +156,11 @@ async fn play(
     let ledger = Ledger::default();
     let stop = Rc::new(Cell::new(false));
     let writers = start_writers(cluster, &ledger, &service, seed, &stop, &run)?;
-    terminal.step(&format!(
-        "{} начали работу в соседнем центре",
-        counted(fixtures::WRITERS as u64, ["клиент", "клиента", "клиентов"])
+    let clients = terminal.counted(fixtures::WRITERS, ["клиент", "клиента", "клиентов"], "client");
+    terminal.step(&tr!(
+        terminal,
+        "{clients} начали работу в соседнем центре",
+        "{clients} start to work in a neighbouring centre"
     ));
     let kiosk = cluster.client("kiosk", fixtures::STORY_KIOSK)?;
     let officer = cluster.client("operator", fixtures::STORY_OFFICER)?;
@@ -156,55 +186,74 @@ async fn play(
         anyhow::Ok(visitors.into_iter().sum::<usize>())
     };
     let events = async {
-        let (case, killed) =
+        let (_, killed) =
             futures::try_join!(story.play(), kill_leader(cluster, &ledger, kill_after, terminal))?;
         stop.set(true);
-        anyhow::Ok((case, killed))
+        anyhow::Ok(killed)
     };
-    let (visitors, (case, killed)) = futures::try_join!(work, events)?;
+    let (visitors, killed) = futures::try_join!(work, events)?;
     cluster.check_running()?;
     let gap =
         ledger.first_write_after(killed).context("no write was acknowledged after the leader was killed")?;
-    terminal.step(&format!(
-        "Работа окончена: подтверждено {}, обслужено {}, дело {case} пройдено до конца",
-        counted(ledger.writes() as u64, ["шаг", "шага", "шагов"]),
-        counted(visitors as u64 + 1, ["посетитель", "посетителя", "посетителей"])
+    let writes = terminal.counted(ledger.writes(), WRITES, "write");
+    let visitors = terminal.counted(visitors + 1, ["посетитель", "посетителя", "посетителей"], "visitor");
+    terminal.step(&tr!(
+        terminal,
+        "Работа окончена: подтверждено {writes}, обслужено {visitors}",
+        "The work ends: {writes} were acknowledged, and {visitors} served"
     ));
 
-    let hall = HallDemo { terminal, kiosk: &kiosk, officer: &officer, ledger: &ledger, service: &service };
-    hall.play(cluster, station).await.context("the hall")?;
     let exchange = ChannelDemo { terminal, officer: &officer, ledger: &ledger, service: &service, run: &run };
-    exchange.play(cluster).await.context("the channel")?;
+    // These scenes take twenty seconds, because they wait for timeouts.
+    if terminal.verbose {
+        let hall =
+            HallDemo { terminal, kiosk: &kiosk, officer: &officer, ledger: &ledger, service: &service };
+        hall.play(cluster, station).await.context("the hall")?;
+        exchange.play(cluster).await.context("the channel")?;
+    }
     match state {
         Ok(state) => state.play(cluster, &exchange).await.context("the request to the state")?,
-        Err(why) => terminal.step(&format!("Запрос в учебную СМЭВ не показан: {why:#}")),
+        Err(why) => terminal.step(&tr!(
+            terminal,
+            "Запрос в учебную СМЭВ не показан: {why:#}",
+            "The request to the emulated state systems is left out: {why:#}"
+        )),
     }
     office::fill(cluster.admin(), &officer, &ledger, terminal).await.context("the office's work")?;
     cluster.check_running()?;
 
     let verified = verify::check(cluster, &ledger).await?;
-    terminal.step(&format!(
-        "Каждый узел прочитан по отдельности из своего хранилища: {}, {}, {}, {} — всё подтверждённое на месте, ничего дважды",
-        counted(verified.cases as u64, ["дело", "дела", "дел"]),
-        counted(verified.documents as u64, ["документ", "документа", "документов"]),
-        counted(verified.steps as u64, ["шаг дел", "шага дел", "шагов дел"]),
-        counted(verified.tickets as u64, ["талон", "талона", "талонов"])
+    let cases = terminal.counted(verified.cases, ["дело", "дела", "дел"], "case");
+    let documents = terminal.counted(verified.documents, ["документ", "документа", "документов"], "document");
+    let steps = terminal.counted(verified.steps, ["шаг дел", "шага дел", "шагов дел"], "step");
+    let tickets = terminal.counted(verified.tickets, ["талон", "талона", "талонов"], "ticket");
+    terminal.step(&tr!(
+        terminal,
+        "Каждый узел прочитан из своего хранилища: {cases}, {documents}, {steps}, {tickets} — всё на месте, ничего дважды",
+        "Each node's own database has all {cases}, {documents}, {steps} and {tickets}, and nothing twice"
     ));
-    terminal.step(&format!(
-        "Цепочки хешей совпадают: запись {}, {}…",
-        verified.chain_index,
-        short(&verified.chain)
+    let (index, chain) = (verified.chain_index, short(&verified.chain));
+    terminal.detail(&tr!(
+        terminal,
+        "Цепочки хешей совпадают: запись {index}, {chain}…",
+        "The hash chains agree: entry {index}, {chain}…"
     ));
-    terminal.step(&format!(
-        "Дайджесты всех строк совпадают: запись {}, {}…",
-        verified.marker_index,
-        short(&verified.digest)
+    let (index, digest) = (verified.marker_index, short(&verified.digest));
+    terminal.detail(&tr!(
+        terminal,
+        "Дайджесты всех строк совпадают: запись {index}, {digest}…",
+        "The digests of all rows agree: entry {index}, {digest}…"
     ));
-    terminal.step(&format!(
-        "Итог: ведущий узел потерян и возвращён, перерыв в записи {} с, не потеряно и не удвоено ничего",
-        decimal(gap.as_secs_f64(), 2)
+    let gap = terminal.seconds(gap);
+    terminal.step(&tr!(
+        terminal,
+        "Итог: ведущий узел потерян и возвращён, перерыв в записи {gap}, не потеряно и не удвоено ничего",
+        "Result: the leader was lost and has returned, writes paused for {gap}, and nothing was lost or doubled"
     ));
-    crate::summary::print(cluster, terminal).await.context("the picture of the day")
+    if terminal.verbose {
+        crate::summary::print(cluster, terminal).await.context("the picture of the day")?;
+    }
+    Ok(())
 }
 
 /// Waits for the offices' next day if this one could end during the story, because its end closes all tickets.
@@ -215,8 +264,10 @@ async fn pass_midnight(terminal: &Terminal) {
     let offset = fixtures::offices().first().map_or(0, |office| office.utc_offset_minutes);
     let left = DAY_S - (jiff::Timestamp::now().as_second() + i64::from(offset) * 60).rem_euclid(DAY_S);
     if left <= STORY_S_MAX {
-        terminal.step(&format!(
-            "В центрах через {left} с полночь, и талоны закроются: рассказ начнётся с новым днём"
+        terminal.step(&tr!(
+            terminal,
+            "В центрах через {left} с полночь, и талоны закроются: рассказ начнётся с новым днём",
+            "The centres' midnight closes all tickets in {left} s, so the story waits for the new day"
         ));
         tokio::time::sleep(Duration::from_secs(left.unsigned_abs() + 1)).await;
     }
@@ -227,17 +278,17 @@ async fn pass_midnight(terminal: &Terminal) {
 async fn load_data(cluster: &DevCluster, terminal: &Terminal) -> Result<Rc<proto::Service>> {
     let admin = cluster.admin();
     let loaded = admin.load_catalogue().await.context("loading the catalogue")?;
-    terminal.step(&format!(
-        "Каталог услуг и производственные календари загружены: {}, версия {}",
-        counted((loaded.changed + loaded.unchanged).into(), ["запись", "записи", "записей"]),
-        loaded.version
-    ));
     admin.load_directory().await.context("loading the directory")?;
-    terminal.step(&format!(
-        "Загружен справочник: {}, {}, {}",
-        counted(fixtures::offices().len() as u64, ["центр", "центра", "центров"]),
-        counted(fixtures::windows().len() as u64, ["окно", "окна", "окон"]),
-        counted(fixtures::people().len() as u64, ["сотрудник", "сотрудника", "сотрудников"])
+    let records = terminal.counted(
+        (loaded.changed + loaded.unchanged) as usize,
+        ["запись", "записи", "записей"],
+        "record",
+    );
+    let centres = terminal.counted(fixtures::offices().len(), ["центр", "центра", "центров"], "centre");
+    terminal.step(&tr!(
+        terminal,
+        "Загружены каталог услуг ({records}) и {centres} с сотрудниками",
+        "The catalogue of services ({records}) and {centres} with their staff are loaded"
     ));
     // The story needs a service that an authority decides for individuals, with an application form and a
     // suspension reason. It has one visitor, so the fewer parties the service wants, the better.
@@ -299,14 +350,20 @@ async fn kill_leader(
     let before = ledger.writes();
     let killed = Instant::now();
     cluster.kill(leader).await?;
-    terminal.step(&format!(
-        "──► Ведущий узел {leader} убит (SIGKILL); до этого подтверждено {}",
-        counted(before as u64, ["шаг", "шага", "шагов"])
+    let before = terminal.counted(before, WRITES, "write");
+    terminal.step(&tr!(
+        terminal,
+        "──► Ведущий узел {leader} убит (SIGKILL); до этого подтверждено {before}",
+        "──► The leader, node {leader}, is killed (SIGKILL) after {before}"
     ));
     if loses_quorum {
         // Without this node there is no majority, so nothing is acknowledged before it is back.
         cluster.start(leader)?;
-        terminal.step(&format!("──► Узел {leader} запущен снова: без него нет большинства"));
+        terminal.step(&tr!(
+            terminal,
+            "──► Узел {leader} запущен снова: без него нет большинства",
+            "──► Node {leader} starts again, because there is no majority without it"
+        ));
     }
     let gap = loop {
         if let Some(gap) = ledger.first_write_after(killed) {
@@ -318,38 +375,50 @@ async fn kill_leader(
         tokio::time::sleep(POLL).await;
     };
     let next = cluster.leader().await?;
-    terminal.step(&format!(
-        "──► Ведёт узел {next}, следующая запись подтверждена через {} с",
-        decimal(gap.as_secs_f64(), 2)
+    let gap = terminal.seconds(gap);
+    terminal.step(&tr!(
+        terminal,
+        "──► Ведёт узел {next}, следующая запись подтверждена через {gap}",
+        "──► Node {next} leads, and has acknowledged the next write after {gap}"
     ));
     if !loses_quorum {
         tokio::time::sleep(DOWNTIME).await;
         cluster.start(leader)?;
-        terminal.step(&format!("──► Узел {leader} запущен снова и догоняет"));
+        terminal.step(&tr!(
+            terminal,
+            "──► Узел {leader} запущен снова и догоняет",
+            "──► Node {leader} starts again"
+        ));
     }
     let behind = ledger.index_highest();
     let started = Instant::now();
     let applied = cluster.wait_applied(leader, behind, CATCH_UP_TIMEOUT).await?;
-    terminal.step(&format!(
-        "──► Узел {leader} догнал остальных за {} с (запись {applied})",
-        decimal(started.elapsed().as_secs_f64(), 2)
+    let time = terminal.since(started);
+    terminal.step(&tr!(
+        terminal,
+        "──► Узел {leader} догнал остальных за {time} (запись {applied})",
+        "──► Node {leader} has caught up in {time} (entry {applied})"
     ));
     Ok(killed)
 }
 
-fn print_usage(cluster: &DevCluster, terminal: &Terminal) {
+fn print_usage(cluster: &DevCluster, state: Option<&SmevDemo>, terminal: &Terminal) {
     let context = cluster.file.context.display();
-    terminal.plain("");
-    terminal.plain("Кластер работает; Ctrl-C останавливает его. Говорить с ним:");
-    terminal.plain(&format!("  oknoctl --config {context} status"));
-    terminal.plain(&format!("  oknoctl --config {context} catalogue show"));
-    terminal.plain(&format!("  oknoctl --config {context} queue list --office {}", fixtures::STORY_OFFICE));
-    terminal.plain(&format!("  oknoctl --config {context} channel show {}", channel::CHANNEL));
-    terminal.plain(&format!("  oknoctl --config {context} bench"));
-    terminal.plain(&format!(
-        "Адреса, сертификаты и номера процессов: {}",
-        crate::prepare::DevFile::path(&cluster.file.directory).display()
+    terminal.plain(terminal.l.t(
+        "\nКластер работает; Ctrl-C останавливает его. Говорить с ним:",
+        "\nThe cluster runs until Ctrl-C. To call it:",
     ));
+    terminal.plain(&format!("  oknoctl --config {context} status"));
+    if terminal.verbose {
+        let file = crate::prepare::DevFile::path(&cluster.file.directory);
+        let file = file.display();
+        terminal.plain(&tr!(
+            terminal,
+            "Адреса, сертификаты и номера процессов: {file}",
+            "Addresses, certificates and process ids: {file}"
+        ));
+        state.iter().for_each(|state| state.print_usage(terminal));
+    }
 }
 
 /// Reports the first node that exits while the cluster is left running. This is not an error, since the

@@ -5,9 +5,9 @@
 use crate::{
     channel::ChannelDemo,
     cluster::DevCluster,
-    prepare::DevFile,
+    prepare::{self, DevFile},
     processes::NodeProcess,
-    terminal::{Terminal, decimal},
+    terminal::{Terminal, tr},
 };
 use anyhow::{Context, Result, bail, ensure};
 use okno_client::v1 as proto;
@@ -39,12 +39,19 @@ pub struct SmevDemo {
 impl SmevDemo {
     /// Starts the signer and the emulator, and adds the signer to the nodes' settings. The nodes must not be
     /// running yet. The error explains to the user what is missing.
-    pub async fn start(file: &DevFile) -> Result<Self> {
+    pub async fn start(file: &DevFile, t: &Terminal) -> Result<Self> {
         let own = std::env::current_exe().context("finding this program's own file")?;
         let folder = file.directory.join("state");
         let program = |name: &str, arguments: Vec<OsString>| {
             let binary = own.with_file_name(name);
-            ensure!(binary.is_file(), "рядом с okno нет программы {name} (её собирает make build)");
+            ensure!(
+                binary.is_file(),
+                tr!(
+                    t,
+                    "рядом с okno нет программы {name} (её собирает make build)",
+                    "{name} is not beside okno (make build builds it)"
+                )
+            );
             Ok(NodeProcess::program(&binary, arguments, &folder.join(format!("{name}.log"))))
         };
         let (ready, socket) = (folder.join("state.json"), folder.join("signer.sock"));
@@ -79,39 +86,49 @@ impl SmevDemo {
         std::fs::write(folder.join("smev.toml"), settings(file, &modules, &http, &ftp)?)
             .context("writing the connector's file")?;
         for node in &file.nodes {
-            configure_signer(&node.settings, &socket)
-                .with_context(|| format!("in {}", node.settings.display()))?;
+            prepare::set(node, "signer", "socket", &socket.display().to_string())?;
+            prepare::set(node, "signer", "result_key", "system")?;
         }
         Ok(Self { folder, modules, http, programs: [connector, emulator, signer] })
     }
 
     /// Installs the modules, starts the connector, and makes a case request a charge, an ИНН and an extract from ЕГРН.
     pub async fn play(&mut self, cluster: &DevCluster, story: &ChannelDemo<'_>) -> Result<()> {
-        let say = |text: String| story.terminal.step(&text);
-        let modules = self.install(cluster).await?;
+        let t = story.terminal;
+        let modules = self.install(cluster).await?.join(", ");
         self.programs[0].start()?;
-        say(format!("Учебная СМЭВ работает на {}; установлены модули: {}", self.http, modules.join(", ")));
+        t.detail(&tr!(
+            t,
+            "В учебной СМЭВ установлены модули: {modules}",
+            "The emulated СМЭВ has these modules: {modules}"
+        ));
         let case = story.accepted_case("state").await?;
-        say(format!(
-            "Дело {case} спрашивает ГИС ГМП о начислении {UIN}: запрос подписан по ГОСТ и уходит в СМЭВ"
+        t.detail(&tr!(
+            t,
+            "Дело {case} спрашивает ГИС ГМП о начислении {UIN}: запрос подписан по ГОСТ и уходит в СМЭВ",
+            "Case {case} asks ГИС ГМП about the charge {UIN}, in a request with a GOST signature"
         ));
         let sent_at = Instant::now();
         let answer = self.ask(story, &case, "gmp.charges-by-uin", &[("uin", UIN)]).await?;
         let charge = answer.charges.first().context("the answer has no charge")?;
-        say(format!(
-            "Ответ ГИС ГМП через {} с: «{}», к оплате {},{:02} ₽; подпись проверена: {}",
-            decimal(sent_at.elapsed().as_secs_f64(), 1),
-            charge.purpose,
-            charge.to_pay / 100,
-            charge.to_pay % 100,
-            answer.signed_by,
-        ));
+        let (time, signer, sum) =
+            (t.since(sent_at), &answer.signed_by, t.decimal(charge.to_pay as f64 / 100.0, 2));
+        t.step(&tr!(t, "Ответ ГИС ГМП через {time}: к оплате {sum} ₽; подпись проверена: {signer}", "The emulated state payment system answers in {time}: {sum} ₽ are due. Its GOST signature is verified"));
         let (inn, extract) = tokio::try_join!(
             self.ask(story, &case, "inn.by-document", &[]),
             self.ask(story, &case, "egrn.extract", &[("cadastral_number", FLAT), ("object", "flat")])
         )?;
-        say(format!("ФНС по паспорту из дела: {}. Специалист может внести его в дело", inn.summary));
-        say(format!("Росреестр на подписанный пакет: {}", extract.summary));
+        let (inn, extract) = (inn.summary, extract.summary);
+        t.detail(&tr!(
+            t,
+            "ФНС по паспорту из дела: {inn}. Специалист может внести его в дело",
+            "The tax service answers for the case's passport: {inn}"
+        ));
+        t.detail(&tr!(
+            t,
+            "Росреестр на подписанный пакет: {extract}",
+            "The land registry answers the signed package: {extract}"
+        ));
         story.record_steps(&case).await
     }
 
@@ -162,11 +179,12 @@ impl SmevDemo {
     }
 
     pub fn print_usage(&self, terminal: &Terminal) {
-        terminal.plain(&format!(
-            "Учебная СМЭВ (docs/client-developer/emulator.md): http://{}/control",
-            self.http
+        let (http, folder) = (&self.http, self.folder.display());
+        terminal.plain(&tr!(
+            terminal,
+            "Учебная СМЭВ: http://{http}/control; её ключи и журналы: {folder}",
+            "The emulated СМЭВ: http://{http}/control; its keys and logs: {folder}"
         ));
-        terminal.plain(&format!("  её ключи и журналы: {}", self.folder.display()));
     }
 
     /// Stops the programs. The connector stops first, so that it can settle its messages while the others
@@ -192,19 +210,6 @@ async fn start_and_wait<T>(program: &mut NodeProcess, probe: impl Fn() -> Option
         }
         tokio::time::sleep(POLL).await;
     }
-}
-
-fn configure_signer(settings: &Path, socket: &Path) -> Result<()> {
-    let text = std::fs::read_to_string(settings)?;
-    let mut table: toml::Table = text.parse()?;
-    let section = toml::Table::from_iter([
-        ("socket".to_owned(), socket.display().to_string().into()),
-        ("result_key".to_owned(), "system".into()),
-    ]);
-    table.insert("signer".into(), section.into());
-    let heading: String =
-        text.lines().take_while(|line| line.starts_with('#')).map(|line| format!("{line}\n")).collect();
-    Ok(std::fs::write(settings, heading + &toml::to_string(&table)?)?)
 }
 
 /// Returns the text of the connector's settings file.

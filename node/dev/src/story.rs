@@ -7,16 +7,16 @@ use crate::{
     fixtures,
     ledger::Ledger,
     prints,
-    terminal::{Terminal, decimal},
+    terminal::{Terminal, tr},
 };
 use anyhow::{Context, Result, bail};
 use okno_client::v1 as proto;
-use okno_text::counted;
 use proto::advance_case_request::Step;
 use std::time::{Duration, Instant};
 
 /// The pause between steps, which lets the user read along.
 const PAUSE: Duration = Duration::from_millis(350);
+const NOTICEABLE: Duration = Duration::from_millis(200);
 /// How long to wait for a ticket and its case to be linked. They exchange messages, which usually takes one
 /// commit, but longer during a failover.
 const LINK_TIMEOUT: Duration = Duration::from_secs(20);
@@ -39,7 +39,7 @@ impl Story<'_> {
     /// Performs and narrates all steps of the story. Returns the case id.
     pub async fn play(&self) -> Result<String> {
         let (office, window) = (fixtures::STORY_OFFICE, fixtures::STORY_WINDOW);
-        let say = |text: String| self.terminal.step(&text);
+        let (t, l) = (self.terminal, self.terminal.l);
         self.officer.clear_window(office, window, self.ledger).await.context("clearing the window")?;
 
         let begun = Instant::now();
@@ -48,22 +48,30 @@ impl Story<'_> {
             .take_ticket(self.ledger, office, &self.service.code)
             .await
             .context("taking a ticket")?;
-        say(format!(
-            "Анна Образцова берёт талон {} на услугу «{}»{}",
-            ticket.number,
-            russian(self.service.name.as_ref()),
-            delay_suffix(begun)
-        ));
-        self.pause().await;
+        let (number, service) = (&ticket.number, t.name(self.service.name.as_ref()));
+        self.tell(
+            Terminal::step,
+            begun,
+            &tr!(
+                t,
+                "Анна Образцова берёт талон {number} на услугу «{service}»",
+                "Anna Obraztsova takes ticket {number} for “{service}”"
+            ),
+        )
+        .await;
 
         let begun = Instant::now();
         self.call(office, window, &ticket).await?;
-        say(format!("Талон {} вызван к окну {window}{}", ticket.number, delay_suffix(begun)));
-        self.pause().await;
+        self.tell(
+            Terminal::detail,
+            begun,
+            &tr!(t, "Талон {number} вызван к окну {window}", "Ticket {number} is called to window {window}"),
+        )
+        .await;
         let begun = Instant::now();
         self.officer.begin_service(self.ledger, &ticket, window).await.context("beginning to serve")?;
-        say(format!("Посетительница у окна, приём начат{}", delay_suffix(begun)));
-        self.pause().await;
+        self.tell(Terminal::detail, begun, l.t("Посетительница у окна, приём начат", "She is at the window"))
+            .await;
 
         let answers = application::example(self.officer, &self.service.code).await?;
         let begun = Instant::now();
@@ -72,8 +80,7 @@ impl Story<'_> {
             .open_case(self.ledger, office, &self.service.code, fixtures::visitor(), Some(&ticket), &answers)
             .await
             .context("opening the case")?;
-        say(format!("Открыто дело {case}{}", delay_suffix(begun)));
-        self.pause().await;
+        self.tell(Terminal::step, begun, &tr!(t, "Открыто дело {case}", "Her case is opened: {case}")).await;
         self.link(&case, &ticket).await?;
         application::show(self.terminal, self.officer, &case).await?;
         self.documents(&case).await?;
@@ -84,8 +91,12 @@ impl Story<'_> {
         prints::receipt(self.terminal, self.officer, &case, self.folder).await?;
         let begun = Instant::now();
         self.officer.finish_service(self.ledger, &ticket, window).await.context("finishing to serve")?;
-        say(format!("Приём по талону {} окончен{}", ticket.number, delay_suffix(begun)));
-        self.pause().await;
+        self.tell(
+            Terminal::detail,
+            begun,
+            &tr!(t, "Приём по талону {number} окончен", "The visit of ticket {number} ends"),
+        )
+        .await;
 
         let number = self.interagency(&case).await?;
         self.step(
@@ -94,21 +105,30 @@ impl Story<'_> {
                 number,
                 answer: "сведения подтверждены".into(),
             }),
-            "Пришёл межведомственный ответ: сведения подтверждены",
+            l.t("Пришёл межведомственный ответ: сведения подтверждены", "The other agency confirms the data"),
         )
         .await?;
         let register = Step::SendToAuthority(proto::SendToAuthorityStep { register_number: "Р-1".into() });
-        self.step(&case, register, "Комплект передан в ведомство по реестру Р-1").await?;
+        self.step(
+            &case,
+            register,
+            l.t(
+                "Комплект передан в ведомство по реестру Р-1",
+                "The papers go to the authority, in register Р-1",
+            ),
+        )
+        .await?;
         self.suspension(&case).await?;
         let result = proto::ReceiveResultStep {
             reference: format!("результат {}", self.run),
             note: String::new(),
         };
-        self.step(&case, Step::ReceiveResult(result), "Результат услуги получен").await?;
+        self.step(&case, Step::ReceiveResult(result), l.t("Результат услуги получен", "The result arrives"))
+            .await?;
         self.step(
             &case,
             Step::MakeReady(proto::MakeReadyStep { note: String::new() }),
-            "Дело готово к выдаче",
+            l.t("Дело готово к выдаче", "The case is ready to be handed out"),
         )
         .await?;
         let issue = proto::IssueStep {
@@ -116,8 +136,10 @@ impl Story<'_> {
             paper_copy: false,
             party_id: 0,
         };
-        self.step(&case, Step::Issue(issue), "Результат выдан заявительнице").await?;
-        self.step(&case, Step::Archive(proto::ArchiveStep {}), "Дело в архиве").await?;
+        self.step(&case, Step::Issue(issue), l.t("Результат выдан заявительнице", "She collects the result"))
+            .await?;
+        self.step(&case, Step::Archive(proto::ArchiveStep {}), l.t("Дело в архиве", "The case is archived"))
+            .await?;
         Ok(case)
     }
 
@@ -152,27 +174,33 @@ impl Story<'_> {
                 refused => bail!("the queue refused ticket {} of case {case}: {refused}", ticket.number),
             }
         }
-        self.terminal.step(&format!("Талон {} и дело знают друг о друге", ticket.number));
+        self.terminal.detail(
+            self.terminal.l.t("Талон и дело знают друг о друге", "The ticket and the case are linked"),
+        );
         Ok(())
     }
 
     async fn documents(&self, case: &str) -> Result<()> {
-        let documents = self.service.documents.iter();
+        let (t, documents) = (self.terminal, self.service.documents.iter());
         let required = documents.filter(|document| document.need() == proto::DocumentNeed::Required);
         let mut kinds: Vec<(&str, &str)> =
-            required.map(|document| (document.code.as_str(), russian(document.name.as_ref()))).collect();
+            required.map(|document| (document.code.as_str(), t.name(document.name.as_ref()))).collect();
         if kinds.is_empty() {
-            kinds.push(("other", "Заявление"));
+            kinds.push(("other", t.l.t("Заявление", "Application")));
         }
         for (number, (kind, name)) in kinds.iter().enumerate() {
             let begun = Instant::now();
-            let reference = format!("{}-story-{number}", self.run);
+            let reference = format!("{}/{}", self.run, number + 1);
             self.officer
                 .add_document(self.ledger, case, kind, &reference)
                 .await
                 .context("adding a document")?;
-            self.terminal.step(&format!("Документ принят: {name}{}", delay_suffix(begun)));
-            self.pause().await;
+            self.tell(
+                Terminal::detail,
+                begun,
+                &tr!(t, "Документ принят: {name}", "A document is added: {name}"),
+            )
+            .await;
         }
         Ok(())
     }
@@ -185,8 +213,12 @@ impl Story<'_> {
         let begun = Instant::now();
         self.officer.pay_fee(self.ledger, case, fee.kopecks).await.context("recording the fee")?;
         let sum = okno_client::money::roubles(i64::try_from(fee.kopecks)?);
-        self.terminal.step(&format!("Пошлина уплачена и проверена: {sum}{}", delay_suffix(begun)));
-        self.pause().await;
+        self.tell(
+            Terminal::detail,
+            begun,
+            &tr!(self.terminal, "Пошлина уплачена и проверена: {sum}", "The fee is paid and checked: {sum}"),
+        )
+        .await;
         Ok(())
     }
 
@@ -198,17 +230,22 @@ impl Story<'_> {
             .await
             .context("accepting the documents")?;
         let deadline = accepted.deadline.context("an accepted case has no deadline")?;
-        let suffix = if deadline.provisional.is_empty() {
-            String::new()
+        let (t, date, why) = (self.terminal, deadline.date, deadline.provisional);
+        let note = if why.is_empty() {
+            why
         } else {
-            format!(" (предварительно: {})", deadline.provisional)
+            tr!(t, " (предварительно: {why})", " (provisional: {why})")
         };
-        self.terminal.step(&format!(
-            "Документы приняты, срок — {}{suffix}{}",
-            deadline.date,
-            delay_suffix(begun)
-        ));
-        self.pause().await;
+        self.tell(
+            Terminal::step,
+            begun,
+            &tr!(
+                t,
+                "Документы приняты, срок — {date}{note}",
+                "Her documents are accepted, and the deadline is {date}{note}"
+            ),
+        )
+        .await;
         Ok(())
     }
 
@@ -229,13 +266,18 @@ impl Story<'_> {
             .advance(self.ledger, case, Step::RequestInteragency(request))
             .await
             .context("sending an interagency request")?;
-        self.terminal.step(&format!(
-            "Направлен межведомственный запрос № {}{}",
-            response.interagency_number,
-            delay_suffix(begun)
-        ));
-        self.pause().await;
-        Ok(response.interagency_number)
+        let number = response.interagency_number;
+        self.tell(
+            Terminal::detail,
+            begun,
+            &tr!(
+                self.terminal,
+                "Направлен межведомственный запрос № {number}",
+                "Interagency request {number} is sent"
+            ),
+        )
+        .await;
+        Ok(number)
     }
 
     /// Suspends and resumes the case, if its service defines a suspension reason.
@@ -244,38 +286,29 @@ impl Story<'_> {
         let begun = Instant::now();
         let suspend = proto::SuspendStep { reason: reason.code.clone(), term: None };
         self.officer.advance(self.ledger, case, Step::Suspend(suspend)).await.context("suspending")?;
-        let days = reason.longest.as_ref().map(|term| counted(term.days.into(), ["день", "дня", "дней"]));
-        let days = days.map(|days| format!(", на {days}")).unwrap_or_default();
-        self.terminal.step(&format!(
-            "Приостановлено: {}{days}{}",
-            russian(reason.name.as_ref()),
-            delay_suffix(begun)
-        ));
-        self.pause().await;
+        let (t, why) = (self.terminal, self.terminal.name(reason.name.as_ref()));
+        self.tell(Terminal::detail, begun, &tr!(t, "Приостановлено: {why}", "The case is suspended: {why}"))
+            .await;
         let resume = proto::ResumeStep { note: "причина устранена".into() };
-        self.step(case, Step::Resume(resume), "Возобновлено: причина устранена").await
+        self.step(case, Step::Resume(resume), t.l.t("Возобновлено: причина устранена", "The case is resumed"))
+            .await
     }
 
     async fn step(&self, case: &str, step: Step, text: &str) -> Result<()> {
         let begun = Instant::now();
+        let is_main = matches!(step, Step::SendToAuthority(_) | Step::Issue(_));
         self.officer.advance(self.ledger, case, step).await.with_context(|| format!("step {text:?}"))?;
-        self.terminal.step(&format!("{text}{}", delay_suffix(begun)));
-        self.pause().await;
+        self.tell(if is_main { Terminal::step } else { Terminal::detail }, begun, text).await;
         Ok(())
     }
 
-    async fn pause(&self) {
+    /// Prints a step, with its time if that was long enough to notice, and pauses.
+    async fn tell(&self, print: fn(&Terminal, &str), begun: Instant, text: &str) {
+        let (t, time) = (self.terminal, self.terminal.since(begun));
+        match begun.elapsed() < NOTICEABLE {
+            true => print(t, text),
+            false => print(t, &tr!(t, "{text} — ждали {time}", "{text} (after a wait of {time})")),
+        }
         tokio::time::sleep(PAUSE).await;
     }
-}
-
-fn russian(text: Option<&proto::Text>) -> &str {
-    text.map(|text| text.ru.as_str()).unwrap_or_default()
-}
-
-/// Formats the time since `begun` as a suffix for a line. Returns an empty string if the delay is too short
-/// to notice.
-fn delay_suffix(begun: Instant) -> String {
-    let seconds = begun.elapsed().as_secs_f64();
-    if seconds < 0.2 { String::new() } else { format!(" — ждали {} с", decimal(seconds, 2)) }
 }

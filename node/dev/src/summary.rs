@@ -4,7 +4,7 @@
 use crate::{
     cluster::DevCluster,
     fixtures,
-    terminal::{Terminal, decimal},
+    terminal::{Terminal, tr},
 };
 use anyhow::{Context, Result};
 use okno_client::v1::{self as proto, ReportUnit};
@@ -19,7 +19,8 @@ const TOTALS: [&str; 2] = ["wait_average", "wait_in_norm_share"];
 
 /// Fetches and prints today's summary for all offices, as the regional administrator.
 pub async fn print(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
-    let region = cluster.client("admin", "dev")?;
+    let on_behalf = okno_client::OnBehalf { language: terminal.l.tag().into(), ..Default::default() };
+    let region = cluster.client("admin", "dev")?.into_client().on_behalf(on_behalf);
     let offset = fixtures::offices().first().map_or(0, |office| office.utc_offset_minutes);
     let today = okno_domain::time::local_date(jiff::Timestamp::now().as_millisecond(), offset);
     let mut reports = Vec::new();
@@ -31,17 +32,18 @@ pub async fn print(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
             group: vec!["office".to_owned()],
             filters: Vec::new(),
         };
-        let found = region.read(proto::GetReportRequest { read: None, query: Some(query) }).await;
-        let mut found = found.with_context(|| format!("reading the report {report}"))?;
+        let found = region.call(proto::GetReportRequest { read: None, query: Some(query) }).await;
+        let mut found = found.with_context(|| format!("reading the report {report}"))?.response;
         reports.push((found.report.take().unwrap_or_default().columns, found, drawn));
     }
-    terminal.plain(&format!("\nКартина дня, {}", today.strftime("%d.%m.%Y")));
+    let day = today.strftime("%d.%m.%Y");
+    terminal.plain(&tr!(terminal, "\nКартина дня, {day}", "\nThe reports of {today}"));
     let value = |row: &proto::ReportRow, index: usize| row.cells.get(index).and_then(|cell| cell.value);
     let mut totals = Vec::new();
     for (columns, found, drawn) in &reports {
         let total = found.total.clone().unwrap_or_default();
         for (index, column) in columns.iter().enumerate() {
-            let all = format_value(column, value(&total, index));
+            let all = format_value(terminal, column, value(&total, index));
             if TOTALS.contains(&column.code.as_str()) {
                 totals.push(format!("  {}: {all}", column.title));
             } else if drawn.contains(&column.code.as_str()) {
@@ -51,7 +53,7 @@ pub async fn print(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
                     let (name, own) = (row.keys.first().map_or("", |key| &key.label), value(row, index));
                     terminal.plain(&format!(
                         "    {name:<NAME$.NAME$} {:>5} {}",
-                        format_value(column, own),
+                        format_value(terminal, column, own),
                         bar(own.unwrap_or(0.0) / top)
                     ));
                 }
@@ -59,26 +61,28 @@ pub async fn print(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
         }
     }
     totals.iter().for_each(|line| terminal.plain(line));
-    let warnings = region.read(proto::ListSignsRequest { fresh: true, ..Default::default() }).await;
-    let warnings = warnings.context("reading the signs of trouble")?.signs;
+    let warnings = region.call(proto::ListSignsRequest { fresh: true, ..Default::default() }).await;
+    let warnings = warnings.context("reading the signs of trouble")?.response.signs;
     if warnings.is_empty() {
-        terminal.plain("  Признаков проблем нет");
+        terminal.plain(terminal.l.t("  Признаков проблем нет", "  There are no early warnings"));
     }
     for warning in warnings {
         terminal.plain(&format!("  ! {} {}\n    {}", warning.title, warning.office_name, warning.grounds));
     }
     let home = &cluster.file.nodes.first().context("no nodes")?.pages;
-    terminal.plain(&format!(
-        "Графики и таблицы, пока узлы работают: {home}/head/reports (вход: {})\n",
-        fixtures::HEAD
+    let head = fixtures::HEAD;
+    terminal.plain(&tr!(
+        terminal,
+        "Графики и таблицы, пока узлы работают: {home}/head/reports (вход: {head})\n",
+        "Charts and tables, while the nodes run: {home}/head/reports (sign in as {head})\n"
     ));
     Ok(())
 }
 
-fn format_value(column: &proto::ReportColumn, value: Option<f64>) -> String {
+fn format_value(terminal: &Terminal, column: &proto::ReportColumn, value: Option<f64>) -> String {
     value.map_or_else(
         || "—".to_owned(),
-        |value| decimal(value, usize::from(column.unit() != ReportUnit::Count)),
+        |value| terminal.decimal(value, usize::from(column.unit() != ReportUnit::Count)),
     )
 }
 

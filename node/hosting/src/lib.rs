@@ -6,6 +6,7 @@ use okno_infra::tls::Finding;
 use okno_pki::{Role, diagnostics, now};
 use okno_settings::Colour;
 use okno_web::Brand;
+use std::path::{Path, PathBuf};
 
 /// Checks the files that the settings name, before the server starts.
 pub fn check_files(web: &WebSection) -> Vec<Finding> {
@@ -56,6 +57,7 @@ pub fn server_settings(web: &WebSection) -> okno_web::Settings {
         address_register: (!web.address_register.as_os_str().is_empty())
             .then(|| okno_web::AddressRegister::at(Some(web.address_register.clone())).into()),
         board_voice: (!web.board_voice.as_os_str().is_empty()).then(|| web.board_voice.clone()),
+        manual: Some(web.manual.clone()).filter(|own| !own.as_os_str().is_empty()).or_else(packaged_manual),
         brand: brand(&web.site),
         office: None,
         public: false,
@@ -65,6 +67,11 @@ pub fn server_settings(web: &WebSection) -> okno_web::Settings {
         },
         tls: (!web.certificate.as_os_str().is_empty()).then(files),
     }
+}
+
+/// Each package has the name of its main program.
+fn packaged_manual() -> Option<PathBuf> {
+    Some(Path::new("/usr/share").join(std::env::current_exe().ok()?.file_name()?).join("manual"))
 }
 
 /// Returns the settings of the public listener. Its pages know no other node and set cookies for their own host

@@ -37,6 +37,7 @@ mod hall;
 mod listener;
 mod live;
 mod look;
+mod manual;
 mod office;
 mod prelude;
 mod roles;

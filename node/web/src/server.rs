@@ -70,6 +70,8 @@ pub struct Settings {
     pub address_register: Option<Arc<crate::AddressRegister>>,
     /// The folder with the region's own recordings for hall boards, if it has any.
     pub board_voice: Option<PathBuf>,
+    /// The folder with the manual's site, which may be absent.
+    pub manual: Option<PathBuf>,
     /// The region's name, emblem, colours and contacts.
     pub brand: crate::Brand,
     /// The office server's status, if an office server serves the pages. They then display it and never fail

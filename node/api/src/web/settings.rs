@@ -51,6 +51,9 @@ section! {
         /// A folder with the region's own recordings for hall boards, one file for each word, such as "окно.wav".
         /// Words that it lacks keep the default voice.
         board_voice: PathBuf = PathBuf::new();
+        /// The folder with the manual's site, to which the staff's pages link. If empty, it is the one that the
+        /// package installs.
+        manual: PathBuf = PathBuf::new();
         /// The IP addresses of trusted proxies, e.g. "10.0.0.5". For a request from one of them, the
         /// browser's address is the last entry of `X-Forwarded-For` that is not a trusted proxy. That address
         /// is used for limits, failed attempts and the security log. `X-Forwarded-Host` and

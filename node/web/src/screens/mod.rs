@@ -50,6 +50,7 @@ use crate::prelude::*;
 pub fn routes() -> Pages {
     Pages::new()
         .route("/", STAFF, get(home))
+        .merge(crate::manual::routes())
         .merge(sign_in::routes())
         .merge(account::routes())
         .merge(esia::routes())

@@ -44,6 +44,7 @@ async fn show(visit: Visit, Query(query): Query<SignInQuery>) -> Markup {
         }
         (super::esia::sign_in_button(&visit, &query.to))
         p { a #to-site href=(site::link(l, "/public", &[])) { (l.t("Сайт для посетителей: услуги, офисы и запись на приём", "The visitors' site: services, offices and booking")) } }
+        p { (crate::manual::link(&visit, "/account")) }
         (language_switch(l, &query.to))
     };
     page::bare(l, l.t("Вход", "Sign in"), content)

@@ -4,7 +4,7 @@ pub mod application;
 pub mod failure;
 pub mod hours;
 pub mod labels;
-mod menu;
+pub mod menu;
 pub mod page;
 pub mod parts;
 pub mod site;

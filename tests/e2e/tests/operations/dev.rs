@@ -1,7 +1,10 @@
 //! Tests `okno dev` as a developer runs it: the demo completes, its checks pass and no process is left
 //! behind.
 
-use okno_e2e::cluster::{bare, binary, exclusive_lock, okno};
+use okno_e2e::{
+    browser::Browser,
+    cluster::{bare, binary, exclusive_lock, okno},
+};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
@@ -10,7 +13,8 @@ fn the_demo_succeeds_and_leaves_nothing_behind() {
     let _alone = exclusive_lock();
     let directory = tempfile::tempdir().unwrap();
     let dir = directory.path().join("cluster");
-    let output = okno(&["dev", "--once", "--seed", "7", "--dir", dir.to_str().unwrap()]);
+    let output =
+        okno(&["dev", "--once", "--verbose", "--lang", "ru", "--seed", "7", "--dir", dir.to_str().unwrap()]);
     let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{out}\n{err}");
     // The leader was killed, work went on, a workstation died, and every node was read.
@@ -58,7 +62,8 @@ fn the_demo_succeeds_and_leaves_nothing_behind() {
     }
 }
 
-/// The offices' clocks show a holiday night, and the last seconds of a year that has no shipped calendar.
+/// The offices' clocks show a holiday night, and the last seconds of a year that has no shipped calendar. The
+/// language follows the locale.
 #[test]
 fn the_demo_succeeds_on_any_date_and_without_the_gost_engine() {
     let _alone = exclusive_lock();
@@ -73,9 +78,10 @@ fn the_demo_succeeds_on_any_date_and_without_the_gost_engine() {
         dev.args(["dev", "--once"]).envs(clock.environment());
         let has_engine = moment.starts_with("2029");
         dev.envs((!has_engine).then_some(("OPENSSL_ENGINES", directory.path())));
-        let output = dev.output().unwrap();
+        let output = dev.env("LC_ALL", if has_engine { "ru_RU.UTF-8" } else { "C" }).output().unwrap();
         let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-        assert!(output.status.success() && out.contains("ничего дважды"), "{moment}: {out}\n{err}");
+        let verdict = if has_engine { "ничего дважды" } else { "nothing twice" };
+        assert!(output.status.success() && out.contains(verdict), "{moment}: {out}\n{err}");
         assert!(out.contains(if has_engine { "Ответ ГИС ГМП" } else { "GOST" }), "{out}");
     }
 }
@@ -87,14 +93,18 @@ fn a_dev_cluster_serves_calls_stops_on_ctrl_c_and_restarts() {
     let dir = directory.path().join("cluster");
     let log = directory.path().join("out.txt");
     let mut dev = bare(&binary())
-        .args(["dev", "--dir", dir.to_str().unwrap()])
+        .args(["dev", "--lang", "en", "--dir", dir.to_str().unwrap()])
         .stdin(Stdio::null())
         .stdout(std::fs::File::create(&log).unwrap())
         .stderr(Stdio::inherit())
         .spawn()
         .unwrap();
     let log_text = || std::fs::read_to_string(&log).unwrap_or_default();
-    wait_for(Duration::from_secs(120), || log_text().contains("Кластер работает").then_some(()));
+    let start_page = wait_for(Duration::from_secs(120), || {
+        let line = log_text().lines().last()?.strip_prefix("Open ")?.to_owned();
+        line.strip_suffix(" (everybody's password is okno-okno-okno)").map(str::to_owned)
+    });
+    assert!(log_text().lines().count() <= 26, "{}", log_text());
     let context = dir.join("oknoctl.toml");
     let oknoctl = |arguments: &[&str]| {
         let output = bare(&binary().with_file_name("oknoctl"))
@@ -108,10 +118,13 @@ fn a_dev_cluster_serves_calls_stops_on_ctrl_c_and_restarts() {
             .unwrap_or_else(|error| panic!("{arguments:?}: {error}: {text}"))
     };
     // One context file is enough to act as both administrator and officer.
-    oknoctl(&["status"]);
+    let readme = include_str!("../../../../README.md");
+    let examples =
+        readme.lines().filter_map(|line| line.strip_prefix("oknoctl --config /tmp/okno/oknoctl.toml "));
+    assert!(examples.map(|line| oknoctl(&Vec::from_iter(line.split(' ')))).count() >= 3);
     oknoctl(&["member", "list"]);
-    oknoctl(&["catalogue", "show"]);
     check_living_office(&oknoctl);
+    tokio::runtime::Runtime::new().unwrap().block_on(check_start_page(&start_page));
     oknoctl(&["queue", "ticket", "--office", "tikhaya", "--purpose", "apply"]);
     oknoctl(&["transfer-leader"]);
     // The demo's workstation has exited, so its window is marked unattended.
@@ -132,6 +145,28 @@ fn a_dev_cluster_serves_calls_stops_on_ctrl_c_and_restarts() {
     let output = okno(&["dev", "--once", "--dir", dir.to_str().unwrap()]);
     let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{out}\n{err}");
+}
+
+/// The start page leads to every role, and the clerk can call a visitor at once, also beside the kiosk.
+async fn check_start_page(address: &str) {
+    let browser = Browser::open().await;
+    browser.go(address).await;
+    browser.see("h1", "The Okno demo").await;
+    browser.is_accessible().await;
+    for (id, name) in
+        [("sosnin", "Соснин"), ("berezina", "Березина"), ("yasenev", "Ясенев"), ("lipova", "Липова")]
+    {
+        browser.go(&format!("{address}/en/{id}")).await;
+        browser.see("header .me", name).await;
+        browser.see("header .me", "Sign out").await;
+    }
+    let desk = browser.client.current_url().await.unwrap();
+    browser.go(&format!("{}/en/kiosk", address.replace("okno.", "kiosk."))).await;
+    browser.see("body.kiosk", "").await;
+    browser.go(desk.as_str()).await;
+    browser.see("#strip .window", "1").await;
+    browser.press("Open the window").await;
+    browser.see("#strip button", "Call next").await;
 }
 
 /// Checks what a person who tries the demo finds in its office.

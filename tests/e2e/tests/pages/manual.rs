@@ -1,5 +1,6 @@
-//! The clerks' manual quotes the pages.
+//! The manual quotes the pages, and the pages link to it.
 
+use super::{centre_with, officer};
 use std::path::Path;
 
 /// Checks that the labels that the manual quotes in «…» exist in the pages, and that its pictures exist.
@@ -32,5 +33,26 @@ fn the_manual_uses_the_labels_of_the_pages() {
     assert!(unknown.is_empty(), "no page says {unknown:?}");
     for picture in manual.split("src=\"").skip(1).filter_map(|rest| rest.split('"').next()) {
         assert!(root.join("docs/clerk").join(picture).is_file(), "{picture}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_page_links_to_its_section_of_an_installed_manual() {
+    let folder = tempfile::tempdir().unwrap();
+    let site = folder.path().join("manual");
+    let cluster = centre_with(1, |cluster| cluster.set("web", "manual", site.to_str().unwrap())).await;
+    let clerk = officer(&cluster, 1, 1).await;
+    clerk.go("/complaints").await;
+    clerk.see_not("#help");
+
+    std::fs::create_dir_all(site.join("ru/clerk")).unwrap();
+    for file in ["index.html", "ru/clerk/complaints.html", "../secret.html"] {
+        std::fs::write(site.join(file), format!("<h1>{file}</h1>")).unwrap();
+    }
+    let link = clerk.go("/complaints").await.attribute("#help", "href").unwrap();
+    assert!(clerk.go(&link).await.has("h1", "ru/clerk/complaints.html"));
+    for path in ["/manual/ru/clerk/gone.html", "/manual/ru", "/manual/..%2Fsecret.html"] {
+        let page = clerk.go(path).await;
+        assert!(page.status == 404 && page.has("main", "нет такой страницы"), "{path}: {page:?}");
     }
 }
