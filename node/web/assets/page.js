@@ -27,11 +27,11 @@ function show(html, path, push, search = null) {
   document.documentElement.lang = page.documentElement.lang;
   document.documentElement.toggleAttribute('data-figures', page.documentElement.hasAttribute('data-figures'));
   $('main').replaceWith(main);
-  for (const part of $('.masthead', page) ? ['.masthead', '.colophon'] : ['header nav']) {
-    if ($(part, page)) $(part).replaceWith($(part, page));
+  for (const part of $('.masthead', page) ? ['.masthead', '.colophon'] : ['header nav', 'header #help']) {
+    if ($(part, page)) $(part)?.replaceWith($(part, page));
   }
   redraw();
-  began(main);
+  began(main, !push);
   scrollTo(0, 0);
   anchored()?.scrollIntoView();
   const first = $('[autofocus]', main) || start(main);
@@ -173,6 +173,7 @@ async function send(form, button) {
     const resume = () => focusOn(button?.dataset.focus);
     if (on) {
       done = true;
+      keepFields(keptFields(form));
       // A completed action closes its menu.
       form.closest('.menu')?.removeAttribute('open');
       // Another sign-in or language begins with a fresh page, whatever was open before.
@@ -223,7 +224,7 @@ document.addEventListener('submit', (event) => {
 /** Callbacks to run after sign-in, or `null` if none is in progress. */
 let waiting = null;
 
-/** Prompts for the password in a dialog when the session has ended, then resumes. */
+/** Hides the page and prompts for the password when the session has ended. Only the same person resumes. */
 async function signIn(then) {
   if (waiting) return waiting.push(then);
   waiting = [then];
@@ -233,6 +234,7 @@ async function signIn(then) {
   const form = $('form', page);
   dialog.append($('h1', page), form);
   document.body.append(dialog);
+  document.body.toggleAttribute('data-locked', true);
   form.addEventListener('submit', async (event) => {
     event.preventDefault();
     const answer = await ask('/sign-in', { method: 'POST', body: new URLSearchParams(new FormData(form)) });
@@ -241,7 +243,14 @@ async function signIn(then) {
       form.elements.request.value = newId();
       return;
     }
+    const person = (of) => $('header .me a', of)?.title;
+    if (person(new DOMParser().parseFromString(await (await ask('/account')).text(), 'text/html')) !== person(document)) {
+      sessionStorage.removeItem('changed');
+      location.reload();
+      return;
+    }
     dialog.remove();
+    document.body.removeAttribute('data-locked');
     const all = waiting;
     waiting = null;
     connect();
@@ -384,20 +393,26 @@ document.addEventListener('input', (event) => {
 });
 document.addEventListener('visibilitychange', () => document.visibilityState === 'hidden' && keepNow());
 
-/** `data-keep`: the fields that the user changed outlive a reload of this tab, but no other page. */
+/** `data-keep`: changed fields outlive a reload of this tab, and a look at another page. A form opened anew is empty. */
 const keptKey = (field) => `${field.form.getAttribute('action')} ${field.name} ${field.type === 'checkbox' ? field.value : ''}`;
-let changed = {};
+const keptFields = (part) => part.querySelectorAll('[data-keep] [name]');
+const changed = () => JSON.parse(sessionStorage.getItem('changed') || '{}');
+
+/** Stores each field's state, or removes it if `state` returns nothing. */
+function keepFields(fields, state = () => {}) {
+  const all = JSON.stringify({ ...changed(), ...Object.fromEntries([...fields].map((field) => [keptKey(field), state(field)])) });
+  if (all === '{}') sessionStorage.removeItem('changed'); else sessionStorage.setItem('changed', all);
+}
 
 document.addEventListener('input', ({ target: field }) => {
-  if (!field.form?.hasAttribute('data-keep')) return;
-  changed[keptKey(field)] = field.type === 'checkbox' ? { checked: field.checked } : { value: field.value };
-  sessionStorage.setItem('changed', JSON.stringify(changed));
+  if (field.form?.hasAttribute('data-keep')) keepFields([field], () => (field.type === 'checkbox' ? { checked: field.checked } : { value: field.value }));
 });
 
-function restoreChanged(main, reloaded) {
-  if (!reloaded || !$('[data-keep]', main)) sessionStorage.removeItem('changed');
-  changed = JSON.parse(sessionStorage.getItem('changed') || '{}');
-  for (const field of main.querySelectorAll('[data-keep] [name]')) Object.assign(field, changed[keptKey(field)]);
+function restoreChanged(main, revisited) {
+  if (!$('header .me')) sessionStorage.removeItem('changed');
+  if (!revisited) keepFields(keptFields(main));
+  const all = changed();
+  for (const field of keptFields(main)) Object.assign(field, all[keptKey(field)]);
 }
 
 // ---- Incremental search and autofill ----
@@ -711,8 +726,8 @@ setInterval(() => {
 }, 1000);
 
 /** Initialises newly displayed content. */
-function began(main, reloaded) {
-  restoreChanged(main, reloaded);
+function began(main, revisited) {
+  restoreChanged(main, revisited);
   applyConditions(main);
   restoreTab();
   const frame = $('[data-sheet]', main);
@@ -734,6 +749,6 @@ addEventListener('keydown', stay);
 
 navigator.serviceWorker?.register('/worker.js').catch(() => {});
 connect();
-began($('main'), performance.getEntriesByType('navigation')[0]?.type === 'reload');
+began($('main'), /reload|back_forward/.test(performance.getEntriesByType('navigation')[0]?.type));
 start($('main'))?.focus();
 if (history.state) revisit();

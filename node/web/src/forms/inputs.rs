@@ -115,7 +115,7 @@ impl Input {
             }
             Control::Rows(rows) => html! { div.field {
                 label for=(name) { (label) }
-                textarea id=(name) name=(name) rows=(rows) required[self.required] { (value) }
+                textarea id=(name) name=(name) autocomplete="off" rows=(rows) required[self.required] { (value) }
                 @if !hint.is_empty() { small { (hint) } }
             } },
             Control::Flag => html! { div.field {

@@ -274,12 +274,14 @@ impl Inputs<'_> {
                     select id=(name) name=(name) aria-required=[required] aria-invalid=[invalid] aria-describedby=[described] {
                         option value="" { "—" }
                         @for (value, label) in self.choices(field, std::slice::from_ref(&text)) {
-                            option value=(value) selected[value == text] { (label) }
+                            // Choices have no English labels, but their values are often English words.
+                            @let is_word = field.kind == FieldType::Choice && value != label && value.starts_with(|letter: char| letter.is_ascii_lowercase());
+                            option value=(value) selected[value == text] { @if is_word && self.l == Language::English { (value) ": " } (label) }
                         }
                     }
                 }
                 FieldType::LongText => {
-                    textarea id=(name) name=(name) rows="3" aria-required=[required] aria-invalid=[invalid] aria-describedby=[described] { (text) }
+                    textarea id=(name) name=(name) autocomplete="off" rows="3" aria-required=[required] aria-invalid=[invalid] aria-describedby=[described] { (text) }
                 }
                 _ => {
                     input id=(name) name=(name) value=(if field.kind == FieldType::Date { written_date(text) } else { text })
@@ -402,6 +404,13 @@ mod tests {
         ("a.objects.1.title", "второй"),
         ("a.objects.1.rooms.0.area", "12"),
     ];
+
+    #[test]
+    fn an_english_page_shows_the_values_of_russian_choices() {
+        let page = |l| inputs(l, &form(), &Answers::new(), &[]).into_string();
+        assert!(page(Language::English).contains(">flat: Квартира<"));
+        assert!(page(Language::Russian).contains(">Квартира<"));
+    }
 
     #[test]
     fn buttons_add_and_remove_rows_and_keep_the_rest() {

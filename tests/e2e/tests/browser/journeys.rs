@@ -210,8 +210,39 @@ async fn the_work_list_shows_fourteen_rows_and_a_complaint_survives_a_reload() {
     browser.fill("text", "Долго ждала").await;
     browser.client.refresh().await.expect("the page");
     browser.until("the typed text", text_is, vec![json!("Долго ждала")]).await;
+    browser.menu("/cases").await;
+    browser.see("h1", "Дела").await;
+    browser.client.back().await.expect("the form");
+    browser.until("the text after a look at another page", text_is, vec![json!("Долго ждала")]).await;
     browser.menu("/complaints").await;
     browser.press("Записать жалобу").await;
     browser.until("an empty form for the next visitor", text_is, vec![json!("")]).await;
     browser.until("no stored text", "return !sessionStorage.getItem('changed')", Vec::new()).await;
+
+    // The session ends in another tab, and the next person must not see the text.
+    let (is_hidden, sign_out) = (
+        "return getComputedStyle(document.querySelector('main')).visibility === 'hidden'",
+        "const form = document.querySelector('.me form'); fetch(form.action, { method: 'POST', body: new URLSearchParams(new FormData(form)) })",
+    );
+    browser.fill("text", "Жалоба на руководителя").await;
+    browser.client.execute(sign_out, Vec::new()).await.expect("a sign-out");
+    browser.until("a hidden page", is_hidden, Vec::new()).await;
+    browser.fill("name", people::HEAD).await;
+    browser.fill("password", okno_e2e::accounts::PASSWORD).await;
+    browser.keys(okno_e2e::browser::key::ENTER).await;
+    browser.see("header .me", "Руководитель").await;
+    browser.until("an empty form for the next person", text_is, vec![json!("")]).await;
+
+    // The browser itself restores the fields of a page that it loads again, unless they forbid it.
+    browser.fill("text", "Ещё одна жалоба").await;
+    browser.go(&format!("{home}/today")).await;
+    browser.press("Выйти").await;
+    browser.see("main h1", "Вход").await;
+    browser.sign_in(&home, people::OFFICER).await;
+    for _ in 0..5 {
+        if browser.path().await != "/complaints/new" {
+            browser.client.back().await.expect("an earlier page");
+        }
+    }
+    browser.until("an empty form after Back", text_is, vec![json!("")]).await;
 }

@@ -1,6 +1,6 @@
 //! An administrator's routine without TOML: the calendar, an agreement and the texts of notices.
 
-use super::{centre_with, fill_all};
+use super::{centre_with, fill_all, officer};
 use okno_client::v1;
 use okno_e2e::{accounts, pages::Tab, people, queue};
 
@@ -31,7 +31,7 @@ async fn forms_store_a_calendar_an_agreement_and_a_notice() {
         ([("moved.8.from", "09.08.2027"), ("moved.8.to", "")], "очистите строку"),
         ([("moved.8.from", "09.08.2027"), ("moved.8.to", "10.08.2027")], "только субботу или воскресенье"),
         ([("moved.8.from", "7 августа 2027"), ("working_days", "246")], "получается 247"),
-        ([("act", "Постановление \"1\"\\"), ("working_days", "247")], "2027-08-10"),
+        ([("act", "Постановление \"1\"\\"), ("working_days", "247")], "10.08.2027"),
     ] {
         tab.back();
         fill_all(&tab, &fields);
@@ -55,6 +55,11 @@ async fn forms_store_a_calendar_an_agreement_and_a_notice() {
         Some(("Постановление \"1\"\\".into(), false))
     );
 
+    let (desk, office, window) = (cluster.officer(), people::QUIET_OFFICE.to_owned(), "1".to_owned());
+    let (purpose, service) = (v1::VisitPurpose::Apply.into(), people::SERVICE.into());
+    desk.call(v1::TakeTicketRequest { office: office.clone(), purpose, service, ..Default::default() })
+        .await
+        .unwrap();
     for one in [&tab, &other] {
         one.menu("/admin/agreements").await;
         one.press("Росреестр").await;
@@ -66,6 +71,13 @@ async fn forms_store_a_calendar_an_agreement_and_a_notice() {
     tab.press("Сохранить").await;
     tab.see("#agreements", "истекло");
     assert_eq!(cluster.officer().open(1).await.unwrap_err().reason(), "AGREEMENT_BROKEN");
+    let clerk = officer(&cluster, 1, 1).await;
+    let call = v1::CallNextRequest { meta: None, office: office.clone(), window: window.clone() };
+    let ticket =
+        desk.call(call).await.unwrap().ticket.map(|one| v1::TicketRef { day: one.day, number: one.number });
+    desk.call(v1::BeginServiceRequest { meta: None, office, window, ticket }).await.unwrap();
+    clerk.go("/reception").await;
+    clerk.reload_until("#closed", "истекло соглашение").await;
     other.fill("number", "13");
     other.press("Сохранить").await;
     other.see("#trouble", "кто-то другой");
@@ -94,10 +106,13 @@ async fn forms_store_a_calendar_an_agreement_and_a_notice() {
         async || admin.call(v1::GetNoticeRulesRequest { read: None, with_text: true }).await.unwrap().text;
     tab.menu("/admin/notices").await;
     tab.press("Документы приняты").await;
-    tab.fill("sms", "{{ name }}, ждите");
-    tab.press("Сохранить").await;
-    tab.see("[data-field=sms]", "подстановки");
-    tab.back();
+    for (text, fault) in [("{{ name }}, ждите", "подстановки"), ("Дело {номер} принято", "двойных")]
+    {
+        tab.fill("sms", text);
+        tab.press("Сохранить").await;
+        tab.see("[data-field=sms]", fault);
+        tab.back();
+    }
     tab.fill("sms", "Ждите до {{ deadline }}");
     tab.press("Сохранить").await;
     tab.see("#examples", "Ждите до ");

@@ -1,6 +1,7 @@
 //! What the staff's pages share: roles, error pages, the search, and the way back from a slip.
 
 use super::{centre, officer};
+use crate::support::sale;
 use okno_client::v1::{self, advance_case_request::Step};
 use okno_e2e::{pages::Request, people, queue};
 
@@ -45,6 +46,7 @@ async fn the_search_forgives_mistakes_and_names_the_party_that_matched() {
     for (text, is_similar) in [
         ("Опечаткина", false),
         ("Опечаткина Н.Ю.", false),
+        ("Опечаткина НЮ", false),
         ("Опичаткина", true),
         ("Jgtxfnrbyf", true),
         ("Опечаткина Наталья", true),
@@ -62,9 +64,19 @@ async fn the_search_forgives_mistakes_and_names_the_party_that_matched() {
     clerk.see("#summary", "Заявителю осталось заплатить");
     clerk.is_accessible().await;
 
+    let request = v1::GetServiceRequest { code: people::SERVICE.into(), ..Default::default() };
+    let ground = cluster.officer().call(request).await.unwrap().service.unwrap().suspension_reasons.remove(0);
     for step in [
         Step::Accept(Default::default()),
         Step::SendToAuthority(Default::default()),
+        Step::Suspend(v1::SuspendStep { reason: ground.code, term: None }),
+    ] {
+        cluster.officer().step(&second, step).await.unwrap();
+    }
+    clerk.go(&format!("/cases/{second}")).await;
+    clerk.see("#summary", &ground.name.unwrap().ru);
+    for step in [
+        Step::Resume(v1::ResumeStep { note: "причина устранена".into() }),
         Step::ReceiveResult(v1::ReceiveResultStep { reference: "1".into(), ..Default::default() }),
         Step::MakeReady(Default::default()),
     ] {
@@ -136,4 +148,34 @@ async fn slips_have_a_way_back_and_every_refusal_is_a_page() {
         .call(v1::GetQueueStatisticsRequest { read: None, office: office(), from: day.clone(), to: day })
         .await;
     assert_eq!(counted.unwrap().all.unwrap_or_default().visits, 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_large_group_of_variants_is_narrowed_by_the_beginnings_of_their_names() {
+    let cluster = centre(1).await;
+    queue::wait_level(&cluster).await;
+    let admin = cluster.admin();
+    let plain = sale::plain(&admin, "address", v1::Route::Authority).await;
+    let named = |name: &str| Some(v1::Text { ru: name.into(), en: String::new() });
+    let heading = v1::Service { name: named("Адреса"), documents: Vec::new(), ..plain.clone() };
+    sale::publish(&admin, heading, String::new()).await;
+    for n in 0..14 {
+        let name = format!("Адрес для {} № {n}", ["гаража", "дома & бани"][n % 2]);
+        let (code, parent) = (format!("address.{n}"), "address".to_owned());
+        sale::publish(
+            &admin,
+            v1::Service { code, parent, name: named(&name), ..plain.clone() },
+            String::new(),
+        )
+        .await;
+    }
+    let clerk = officer(&cluster, 1, 1).await;
+    clerk.go("/reception").await;
+    super::find_service(&clerk, "Адреса", "address").await;
+    clerk.see_not("#services li");
+    clerk.is_accessible().await;
+    clerk.click("#branches li:last-child a").await;
+    assert_eq!(clerk.page().all("#services li").len(), 7);
+    clerk.click("[name=service][value='address.13']").await;
+    clerk.see("main", "Адрес для дома & бани № 13");
 }

@@ -118,6 +118,14 @@ async fn save(admin: SignedIn, Path(code): Path<String>, posted: Posted) -> Page
             ("mail", before.mail, own.mail),
         ] {
             if new != old {
+                // A template would send these braces to the applicant.
+                if new.replace("{{", "").replace("{%", "").replace("{#", "").contains('{') {
+                    let text = l.t(
+                        "Подстановку пишут в двойных скобках: {{ number }}",
+                        "A name to fill in needs double braces: {{ number }}",
+                    );
+                    return Err(PageError::new(l, "").with_field(key, text));
+                }
                 rules["on"][&code][key] = if new.is_empty() { Item::None } else { toml_edit::value(new) };
             }
         }

@@ -106,12 +106,12 @@ pub fn markup(
             (hours(l, &settings.hours))
             div.field {
                 label for="settings.closed_days" { (l.t("Нерабочие дни, кроме обычных выходных", "Days closed besides the usual ones")) }
-                textarea id="settings.closed_days" name="settings.closed_days" rows="4" { (days.join("\n")) }
+                textarea id="settings.closed_days" name="settings.closed_days" autocomplete="off" rows="4" { (days.join("\n")) }
                 small { (l.t("По одному в строке: 31.12.2026. Праздники и переносы производственного календаря учтены и так", "One a line: 31.12.2026. Days off of the production calendar count anyhow")) }
             }
             div.field {
                 label for="settings.special_days" { (l.t("Дни с особыми часами, в том числе праздники, когда вы работаете", "Days with hours of their own, such as holidays on which you work")) }
-                textarea id="settings.special_days" name="settings.special_days" rows="3" { (special.join("\n")) }
+                textarea id="settings.special_days" name="settings.special_days" autocomplete="off" rows="3" { (special.join("\n")) }
                 small { (l.t("По одному в строке: 04.11.2026 10:00 15:00", "One a line: 04.11.2026 10:00 15:00")) }
             }
         }
@@ -129,7 +129,7 @@ pub fn markup(
             (numbers(l, &BOOKING, &mut settings))
             div.field {
                 label for="settings.booking.breaks" { (l.t("Ежедневные перерывы", "Daily breaks")) }
-                textarea id="settings.booking.breaks" name="settings.booking.breaks" rows="3" { (booking.breaks.join("\n")) }
+                textarea id="settings.booking.breaks" name="settings.booking.breaks" autocomplete="off" rows="3" { (booking.breaks.join("\n")) }
                 small { (l.t("По одному в строке: 13:00-14:00 для всех окон, 12:00-12:45 3 для окна 3", "One a line: 13:00-14:00 for all windows, 12:00-12:45 3 for window 3")) }
             }
             (checkbox("booking.late_joins_queue", booking.late_joins_queue(), l.t("Опоздавший получает обычный талон, а не отказ", "Who comes late gets an ordinary ticket, no refusal")))

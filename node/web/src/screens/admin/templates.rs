@@ -126,7 +126,7 @@ async fn editor(
                     div.field {
                         label for="text" { (l.t("Текст шаблона (HTML и Jinja)", "The template (HTML and Jinja)")) }
                         // Browsers drop the first newline in a textarea.
-                        textarea #text name="text" rows="22" wrap="off" spellcheck="false" { "\n" (found.template) }
+                        textarea #text name="text" autocomplete="off" rows="22" wrap="off" spellcheck="false" { "\n" (found.template) }
                     }
                     div.field {
                         label for="file" { (l.t("Или файл с шаблоном", "Or a file with the template")) }

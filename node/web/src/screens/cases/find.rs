@@ -80,9 +80,15 @@ fn without_birth_date(text: &str) -> Option<String> {
     Some(name.join(" ")).filter(|name| dates.len() == 1 && search_kinds(name) == [SearchKind::Name])
 }
 
-/// Separates initials: `Образцова А.П.` → `Образцова А П`. In the Latin layout, a full stop is a letter.
+/// Separates initials: `Образцова А.П.` or `Образцова АП` → `Образцова А П`. In the Latin layout, a full stop is a letter.
 fn spaced(name: &str) -> String {
-    if name.is_ascii() { name.replace('/', " ") } else { name.replace(['.', ','], " ") }
+    let name = if name.is_ascii() { name.replace('/', " ") } else { name.replace(['.', ','], " ") };
+    match name.rsplit_once(' ').map(|(last_name, rest)| (last_name, Vec::from_iter(rest.chars()))) {
+        Some((last_name, rest)) if rest.len() == 2 && rest.iter().all(|letter| letter.is_uppercase()) => {
+            format!("{last_name} {} {}", rest[0], rest[1])
+        }
+        _ => name,
+    }
 }
 
 fn filter(kind: SearchKind, office: &str, text: String) -> By {

@@ -1,7 +1,7 @@
 //! What a visitor asks about a case: where the papers are, and who owes what.
 
 use super::{documents, fee, papers::place};
-use crate::prelude::*;
+use crate::{prelude::*, screens::reception::service::text};
 use okno_client::v1::{CaseState, FeeStatus, PaperHolder};
 use std::collections::BTreeMap;
 
@@ -23,6 +23,7 @@ pub fn section(l: Language, case: &v1::Case, offices: &[v1::Office]) -> Markup {
             (l.t("Не хватает документов: ", "Documents are missing: ")) (missing.join("; "))
             @if !owed.documents_due.is_empty() { ". " (l.t("Донести до ", "To bring by ")) strong { (time::day(&owed.documents_due)) } }
         } }
+        @if let Some(ground) = &owed.suspension_ground { p.note { (l.t("Дело приостановлено: ", "The case is suspended: ")) (text(l, Some(ground))) } }
         @if !owed.needed.is_empty() { p { (l.t("Чтобы возобновить дело: ", "To resume the case: ")) (owed.needed) } }
         @if owed.unpaid_kopecks > 0 && is_open { p { (l.t("Заявителю осталось заплатить ", "The applicant has yet to pay ")) strong { (labels::roubles(owed.unpaid_kopecks)) } } }
         @if owed.refundable_kopecks > 0 { p { (l.t("Плательщик может вернуть ", "The payer can reclaim ")) strong { (labels::roubles(owed.refundable_kopecks)) } } }
@@ -32,7 +33,9 @@ pub fn section(l: Language, case: &v1::Case, offices: &[v1::Office]) -> Markup {
         @if owed.recalled { p { (l.t("Ведомство должно вернуть документы.", "The authority must send papers back.")) } }
         @if owed.correcting { p { (l.t("Ведомство должно исправить результат.", "The authority must correct the result.")) } }
         @if let Some(fee) = &case.fee { p {
-            (l.t("Пошлина: ", "Fee: ")) @if fee.status() != FeeStatus::Unassessed { (labels::roubles(fee.kopecks)) " " } (fee::status(l, fee.status()))
+            (l.t("Пошлина: ", "Fee: ")) @if fee.status() != FeeStatus::Unassessed { (labels::roubles(fee.kopecks)) " " }
+            @if fee.status() == FeeStatus::Due && (1..fee.kopecks).contains(&owed.unpaid_kopecks) { (Tag::Late.of(l.t("оплачена не полностью", "paid in part"))) }
+            @else { (fee::status(l, fee.status())) }
         } }
     };
     html! {
@@ -44,7 +47,7 @@ pub fn section(l: Language, case: &v1::Case, offices: &[v1::Office]) -> Markup {
                 @if names.len() > NAMED_MAX { " " a href="#papers" { (l.t("и ещё ", "and ")) (names.len() - NAMED_MAX) (l.t("", " more")) } }
                 @if *holder == PaperHolder::Centre && location.in_transit_to.is_empty() { " " small { (office(case.location.as_ref().map_or(&case.office, |own| &own.holding_office))) } }
             } }
-            @if held.is_empty() { p { (l.t("Оригиналов и результата в деле не записано.", "The case records no original and no result.")) } }
+            @if held.is_empty() { p { (l.t("Оригиналов для возврата и результата в деле не записано.", "The case records no original to return, and no result.")) } }
             @if location.issuing_office != location.holding_office { p { (l.t("Место выдачи: ", "To be collected in: ")) (office(&location.issuing_office)) } }
             h2 { (l.t("Кто что должен", "Who owes what")) }
             @if debts.0.is_empty() { p { (l.t("Недостающих документов и платежей не записано.", "No missing document or payment is recorded.")) } } @else { (debts) }

@@ -181,7 +181,7 @@ pub fn text_area(field: Field<'_>, rows: usize) -> Markup {
     html! {
         div.field {
             label for=(field.name) { (field.label) }
-            textarea id=(field.name) name=(field.name) rows=(rows) required[field.required] autofocus[field.focus]
+            textarea id=(field.name) name=(field.name) autocomplete="off" rows=(rows) required[field.required] autofocus[field.focus]
                 aria-describedby=[hint.as_deref()] aria-invalid=[(!field.error.is_empty()).then_some("true")] { (field.value) }
             @if !field.error.is_empty() { small.wrong { (field.error) } }
             @if let Some(hint) = &hint { small id=(hint) { (field.hint) } }

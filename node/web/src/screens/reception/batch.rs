@@ -121,7 +121,7 @@ pub fn input(l: Language, draft: &Fields, form: &Form) -> Markup {
     html! { @if path(form).is_some() {
         div.field {
             label for=(OBJECTS) { (l.t("Ещё объекты: кадастровые номера, по одному в строке", "Further objects: cadastral numbers, one per line")) }
-            textarea id=(OBJECTS) name=(OBJECTS) rows="3" spellcheck="false" aria-describedby="objects-hint" { (Vec::from_iter(lines(draft)).join("\n")) }
+            textarea id=(OBJECTS) name=(OBJECTS) autocomplete="off" rows="3" spellcheck="false" aria-describedby="objects-hint" { (Vec::from_iter(lines(draft)).join("\n")) }
             small #objects-hint { (l.t("На каждый объект заводится своё дело. Документы, расписка и выдача общие.", "Each object gets a case. They share the documents, the receipt and the hand-out.")) }
         }
     } }

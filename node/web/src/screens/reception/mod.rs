@@ -43,6 +43,7 @@ mod receipt;
 mod scans;
 pub mod search;
 pub mod service;
+mod variants;
 pub mod visits;
 mod warnings;
 

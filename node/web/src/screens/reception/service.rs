@@ -7,6 +7,7 @@ use super::{
     draft::{self, Reception, StepForm},
     moving, opening, parties, people,
     search::{only_match, search},
+    variants::{branches, starts_with},
 };
 use crate::{
     prelude::*,
@@ -195,6 +196,8 @@ pub struct ServiceQuery {
     q: String,
     /// The code of the group whose variants are listed.
     group: String,
+    /// The words with which the names of these variants begin.
+    start: String,
     /// The number of the consultation that was just recorded.
     recorded: String,
     /// The code of the service that this consultation was about.
@@ -209,19 +212,12 @@ pub async fn show(reception: Reception, Query(query): Query<ServiceQuery>) -> Pa
     let find = |code: &String| summary(&list, code).filter(|service| names::is_offered(service, office));
     let typed = !query.q.trim().is_empty();
     if let Some(group) = find(&query.group) {
-        let content = html! {
-        form.panel #service-form method="post" action=(reception.path("service")) {
-        (reception.hidden())
-        h2 { (l.t("Выберите вариант: ", "Choose a variant: ")) (names::title(group, l == Language::English)) }
-        div.field {
-        label for="variant" { (l.t("Сузить список", "Narrow the list")) }
-        input #variant type="search" autocomplete="off" data-narrow="#services ul";
-        }
-        div #services { (rows(l, &list, &variants(&list, office, &group.code), true)) }
-        p { a href=(reception.path("service")) { (l.t("Другая услуга", "Another service")) } }
-        }
-        };
-        return Ok(super::step(&reception, "service", None, content));
+        return Ok(super::step(
+            &reception,
+            "service",
+            None,
+            group_form(&reception, &list, group, &query.start),
+        ));
     }
     let found: Vec<&v1::ServiceSummary> = if typed {
         search(&list, office, &query.q)
@@ -248,6 +244,12 @@ pub async fn show(reception: Reception, Query(query): Query<ServiceQuery>) -> Pa
         @if !query.recorded.is_empty() && !query.about.is_empty() {
             @let asks = [("service", &*query.about), ("number", &query.recorded), ("print", "1"), ("back", "/reception")];
             p { a.button.second href=(url_with("/consultation", &asks)) data-key="F9" { (l.t("Напечатать памятку", "Print a leaflet")) " " kbd { "F9" } } }
+        }
+        @if let Some(closed) = summary(&list, &wanted).filter(|service| !names::is_offered(service, office)) {
+            p #closed.note {
+                "«" (names::title(closed, l == Language::English)) "»: "
+                (l.t("офис сейчас не оказывает эту услугу. Её закрыли, или истекло соглашение с ведомством.", "the office does not offer this service now. It was closed, or the agreement with its authority has ended."))
+            }
         }
         (guide)
         form.panel #service-form method="post" action=(reception.path("service")) {
@@ -304,8 +306,8 @@ fn hits(
     }
     if services.is_empty() {
         return empty_message(l.t(
-            "Такой услуги в каталоге нет. Попробуйте другое слово.",
-            "No such service. Try another word.",
+            "Такой услуги в каталоге нет, или приём по ней закрыт. Попробуйте другое слово.",
+            "There is no such service, or it is closed. Try another word.",
         ));
     }
     html! {
@@ -314,6 +316,39 @@ fn hits(
             p { small { (l.t("Найдено услуг: ", "Services found: ")) (services.len()) (l.t(". Показаны первые; добавьте ещё слово.", ". The first ones are shown; add another word.")) } }
         }
     }
+}
+
+/// Renders the choice among those variants of a group whose names begin with `start`.
+fn group_form(reception: &Reception, list: &ServiceList, group: &v1::ServiceSummary, start: &str) -> Markup {
+    let (l, path) = (reception.l, reception.path("service"));
+    let title = |service| names::title(service, l == Language::English);
+    let mut listed = variants(list, &reception.office.code, &group.code);
+    listed.retain(|one| starts_with(title(one), start));
+    let branches = branches(&Vec::from_iter(listed.iter().map(|one| title(one))));
+    listed.retain(|one| !branches.iter().any(|branch| starts_with(title(one), &branch.start)));
+    let link = |start: &str| {
+        let query = serde_urlencoded::to_string([("group", group.code.as_str()), ("start", start)]);
+        format!("{path}&{}", query.unwrap_or_default())
+    };
+    html! { form.panel #service-form method="post" action=(path) {
+        (reception.hidden())
+        h2 { (l.t("Выберите вариант: ", "Choose a variant: ")) (title(group)) }
+        @if !start.is_empty() { p { (start) "… " a href=(link("")) { (l.t("Выбрать заново", "Start again")) } } }
+        @if branches.is_empty() {
+            div.field {
+                label for="variant" { (l.t("Сузить список", "Narrow the list")) }
+                input #variant type="search" autocomplete="off" data-narrow="#services ul";
+            }
+        } @else {
+            ul #branches.services { @for (place, branch) in branches.iter().enumerate() {
+                li { a.service href=(link(&branch.start)) autofocus[place == 0] {
+                    strong { (branch.own) "…" } small { (l.t("Вариантов: ", "Variants: ")) (branch.count) }
+                } }
+            } }
+        }
+        div #services { (rows(l, list, &listed, branches.is_empty())) }
+        p { a href=(path) { (l.t("Другая услуга", "Another service")) } }
+    } }
 }
 
 fn variants<'a>(list: &'a ServiceList, office: &str, code: &str) -> Vec<&'a v1::ServiceSummary> {

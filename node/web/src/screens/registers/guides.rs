@@ -173,7 +173,7 @@ async fn edit(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Marku
                 input type="hidden" name="revision" value=(guide.revision);
                 div.field {
                     label for="text" { (l.t("Текст подсказок", "Text of the guide")) }
-                    textarea #text name="text" rows="22" { (guide.text) }
+                    textarea #text name="text" autocomplete="off" rows="22" { (guide.text) }
                 }
                 button { (l.t("Сохранить", "Save")) }
             }

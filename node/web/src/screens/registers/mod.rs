@@ -31,7 +31,7 @@ struct ListQuery {
 
 /// Renders a required multi-line text field.
 pub(super) fn text_area(name: &str, label: &str, value: &str, rows: u8) -> Markup {
-    html! { div.field { label for=(name) { (label) } textarea id=(name) name=(name) rows=(rows) required { (value) } } }
+    html! { div.field { label for=(name) { (label) } textarea id=(name) name=(name) autocomplete="off" rows=(rows) required { (value) } } }
 }
 
 /// Renders a search box. A `personal` search is posted, so that it stays out of URLs.

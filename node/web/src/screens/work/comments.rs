@@ -44,7 +44,7 @@ pub fn section(signed: &SignedIn, case: &v1::Case, comments: &[v1::CaseComment],
                     (request())
                     div.field {
                         label for="comment-text" { (l.t("Новый комментарий", "New comment")) }
-                        textarea #comment-text name="comment_text" rows="2" required aria-describedby="comment-hint" {}
+                        textarea #comment-text name="comment_text" autocomplete="off" rows="2" required aria-describedby="comment-hint" {}
                         small #comment-hint { (l.t("До 1000 знаков. Его видят только сотрудники.", "Up to 1,000 characters. Only staff see it.")) }
                     }
                     div.assign {
