@@ -67,6 +67,7 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
                 }
             }
             @if annul::is_offered(signed, case) { p { a href=(path(case, "annul")) { (annul::title(l)) } } }
+            @else if case.state() == CaseState::Accepted { p { (l.t("Дело, заведённое по ошибке, аннулирует руководитель.", "A head annuls a case that was entered by mistake.")) } }
             @if has_result { p { a href=(path(case, "result")) { (result::title(l)) } } }
             @if case.documents.iter().any(|document| is_correctable(signed, case, document)) {
                 p { a href="#documents" { (l.t("Исправить или вычеркнуть документ", "Correct or strike out a document")) } }

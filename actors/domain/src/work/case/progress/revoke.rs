@@ -80,8 +80,8 @@ impl Case {
         };
         if last.step.kind() == StepKind::Accept {
             return barred(
-                "Приём документов отменить нельзя: у заявителя расписка. Если заявитель передумал, оформите отзыв заявления. Дело, заведённое по ошибке, аннулирует руководитель",
-                "An acceptance cannot be revoked, because the applicant has a receipt: the applicant can withdraw, and a head can annul a case that was entered by mistake",
+                "Приём документов отменить нельзя: у заявителя расписка. Если дело не нужно, оформите отзыв заявления",
+                "An acceptance cannot be revoked, because the applicant has a receipt: withdraw the case instead",
             );
         }
         if last.from == State::Draft && self.root.due.is_some() {
