@@ -128,6 +128,10 @@ fn check_events(world: &World) {
         if let Event::Swept { tickets: gone } = event {
             tickets.retain(|name, _| !gone.contains(name));
         }
+        if let Event::Uncounted { ticket, .. } = event {
+            let known = tickets.get(ticket).map(|own: &Ticket| own.sequence);
+            assert!(known.is_some_and(|sequence| ended.remove(&sequence)), "never counted: {event:?}");
+        }
         let Event::Moved(moved) = event else { continue };
         let ticket = &*moved.ticket;
         let before: Option<Ticket> = tickets.insert(ticket.ticket.clone(), ticket.clone());

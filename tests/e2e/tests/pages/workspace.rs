@@ -157,7 +157,10 @@ async fn a_large_group_of_variants_is_narrowed_by_the_beginnings_of_their_names(
     let admin = cluster.admin();
     let plain = sale::plain(&admin, "address", v1::Route::Authority).await;
     let named = |name: &str| Some(v1::Text { ru: name.into(), en: String::new() });
-    let heading = v1::Service { name: named("Адреса"), documents: Vec::new(), ..plain.clone() };
+    let heading =
+        v1::Service {
+            name: named("Адреса"), documents: plain.documents[..1].to_vec(), ..plain.clone()
+        };
     sale::publish(&admin, heading, String::new()).await;
     for n in 0..14 {
         let name = format!("Адрес для {} № {n}", ["гаража", "дома & бани"][n % 2]);
