@@ -307,7 +307,7 @@ mod tests {
     use super::*;
     use std::{collections::BTreeSet, path::Path};
 
-    /// The domain's reason codes that read handlers also return, with the same meaning.
+    /// The domain's reason codes that read handlers also return, with the same meaning, or whose fields the API describes.
     const DOMAIN_CODES: &[&str] = &[
         "COMMIT_TOO_LARGE",
         "ACCESS_DENIED",
@@ -318,6 +318,11 @@ mod tests {
         "SIGN_IN_LOCKED",
         "SIGN_IN_WRONG",
         "PERSON_UNKNOWN",
+        "ANSWERS_INVALID",
+        "ANSWERS_MISSING",
+        "CATALOGUE_INVALID",
+        "ENTITY_ID_MALFORMED",
+        "TEMPLATE_INVALID",
     ];
 
     /// Collects the string literals that look like reason codes from the source files that create failures.

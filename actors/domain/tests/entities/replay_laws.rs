@@ -124,16 +124,21 @@ fn play(world: &mut World, op: &Op) {
 fn check_events(world: &World) {
     let (mut tickets, mut board, mut sequences) = (BTreeMap::new(), 0, BTreeSet::new());
     let (mut ended, mut shown) = (BTreeSet::new(), BTreeSet::new());
+    // A swept ticket's count is taken back before the office's move issues it again.
+    let mut last_sequence = BTreeMap::new();
     for (_, event) in &world.queue_events {
         if let Event::Swept { tickets: gone } = event {
             tickets.retain(|name, _| !gone.contains(name));
         }
         if let Event::Uncounted { ticket, .. } = event {
-            let known = tickets.get(ticket).map(|own: &Ticket| own.sequence);
-            assert!(known.is_some_and(|sequence| ended.remove(&sequence)), "never counted: {event:?}");
+            assert!(
+                last_sequence.get(ticket).is_some_and(|sequence| ended.remove(sequence)),
+                "never counted: {event:?}"
+            );
         }
         let Event::Moved(moved) = event else { continue };
         let ticket = &*moved.ticket;
+        last_sequence.insert(ticket.ticket.clone(), ticket.sequence);
         let before: Option<Ticket> = tickets.insert(ticket.ticket.clone(), ticket.clone());
         assert!(before.as_ref().is_none_or(|before| before.revision < ticket.revision), "{moved:?}");
         if moved.what == Move::Taken {

@@ -121,7 +121,8 @@ fn a_dev_cluster_serves_calls_stops_on_ctrl_c_and_restarts() {
     let readme = include_str!("../../../../README.md");
     let examples =
         readme.lines().filter_map(|line| line.strip_prefix("oknoctl --config /tmp/okno/oknoctl.toml "));
-    assert!(examples.map(|line| oknoctl(&Vec::from_iter(line.split(' ')))).count() >= 3);
+    let answers = Vec::from_iter(examples.map(|line| oknoctl(&Vec::from_iter(line.split(' ')))));
+    assert!(answers.len() >= 3, "{answers:?}");
     oknoctl(&["member", "list"]);
     check_living_office(&oknoctl);
     tokio::runtime::Runtime::new().unwrap().block_on(check_start_page(&start_page));
