@@ -39,7 +39,7 @@ fn submission(opening: Opening, fee: Option<FeeRecord>) -> Submission {
         fee,
         case_bytes_max: u64::MAX,
         is_final: false,
-        key: String::new(),
+        key: "order-1".into(),
     }
 }
 
