@@ -218,7 +218,9 @@ impl Queue {
             let ticket = seen.ticket.as_ref().and_then(|name| self.ticket(name));
             let is_other_ticket = ticket.is_some_and(|own| {
                 ![own.outside_number(), &own.ticket.number].contains(&event.ticket.as_str())
-                    || super::Timeline::of(own).steps.iter().all(|step| step.1 != event.happened.as_move())
+                    // A timeline omits some events, whose repeats have the same time.
+                    || seen.happened_ms != event.at_ms
+                        && super::Timeline::of(own).steps.iter().all(|step| step.1 != event.happened.as_move())
             });
             level::allows(at.context.level, level::LEDGERS)
                 && (is_other_ticket || seen.happened_ms.abs_diff(event.at_ms) > HOUR_MS.unsigned_abs())
