@@ -84,9 +84,10 @@ fn statistics<'a>(arrivals: impl Iterator<Item = (i64, &'a ExternalEvent)>) -> S
     arrivals.sort_by_key(|(at_ms, _)| *at_ms);
     for (at_ms, event) in arrivals {
         world.advance_to(at_ms.max(world.now_ms));
-        world
-            .queue(OFFICE, &Command::Outside(event.clone()))
-            .unwrap_or_else(|refusal| panic!("{event:?}: {refusal:?}"));
+        let sent = ExternalEvent { id: event.id.replace('!', ""), ..event.clone() };
+        let refusal = world.queue(OFFICE, &Command::Outside(sent)).err();
+        let expected = event.id.ends_with('!').then_some("TICKET_STATE");
+        assert_eq!(refusal.as_ref().map(|own| &*own.reason), expected, "{event:?}: {refusal:?}");
     }
     world.advance_to(world.now_ms + 6 * DAY_MS);
     let queue = &world.queues[OFFICE].state;
@@ -157,6 +158,7 @@ fn a_visit_across_midnight_counts_once_in_any_order() {
 }
 
 /// Each story lists its events as they are sent: the ticket, the first letter of the kind, and the minute.
+/// An event with `!` must be refused.
 #[test]
 fn mishaps_count_the_same_today_and_in_a_backlog() {
     // The figures are the visits, the served ones, the no-shows, and the minutes of waiting and of service.
@@ -166,6 +168,14 @@ fn mishaps_count_the_same_today_and_in_a_backlog() {
         ("GR0 GC35 GB36 GF46 GC5 GB6 GF16 GR30", [2, 2, 0, 10, 20]),
         ("GR0 GC35 GB36 GR30 GF46 GC5 GB6 GF16", [2, 2, 0, 10, 20]),
         ("GC1 GB2 GR3 GF12", [1, 1, 0, 0, 10]),
+        ("GR3 GC0 GB1 GF2", [1, 1, 0, 0, 0]),
+        ("GR14 GC18 GB19 GF24 GF10 GB5 GC4 GR0", [2, 2, 0, 8, 10]),
+        ("GF24 GB19 GC18 GR14 GF10 GR0 GC4 GB5", [2, 2, 0, 8, 10]),
+        ("GR14 GC18 GB19 GF24 GB11 GF13 GC8 GR0", [2, 2, 0, 12, 7]),
+        ("GR14 GF10! GR0 GC4 GB5 GF10 GC18 GB19 GF24", [2, 2, 0, 8, 10]),
+        ("GR0 GC4 GB5 GF10 GB45 GF50", [2, 2, 0, 4, 10]),
+        ("GR0 GC4 GB5 GF10 GF50 GB45 GC44 GR40", [2, 2, 0, 8, 10]),
+        ("GR0 GC4 GB5 GF10 GR40 GC38 GB39 GF50", [2, 2, 0, 4, 15]),
     ];
     let start_ms = world().now_ms;
     for (story, expected) in stories {
@@ -183,7 +193,7 @@ fn mishaps_count_the_same_today_and_in_a_backlog() {
             };
             // The system's counter has started again, so the ids of two tickets collide.
             let id = if story.contains('H') { &word[1..2] } else { word };
-            let at_ms = start_ms + word[2..].parse::<i64>().unwrap() * MINUTE_MS;
+            let at_ms = start_ms + word[2..].trim_end_matches('!').parse::<i64>().unwrap() * MINUTE_MS;
             ExternalEvent { system: "eq".into(), id: id.into(), ticket: word[..1].into(), at_ms, happened }
         }));
         for delay_ms in [HOUR_MS, 2 * DAY_MS] {

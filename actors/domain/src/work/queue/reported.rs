@@ -34,21 +34,13 @@ pub(super) struct Report<'a> {
 
 impl<'a> Report<'a> {
     pub fn apply(&mut self) -> Result<Arc<Ticket>, Refusal> {
-        let (at_ms, what) = (self.draft.at.now_ms, self.event.happened.as_move());
+        let what = self.event.happened.as_move();
         let ticket = if what == Move::Taken {
             self.register()?
         } else {
-            let starts_visit = |known: &&Ticket| {
-                let (last_ms, last) = Timeline::of(known).last();
-                // The system may not know that a clerk has served its visitor.
-                what == Move::Called
-                    && last == Move::Finished
-                    && last_ms < at_ms
-                    && known.source() != Source::Own
-            };
             let may_infer = level::allows(self.draft.at.context.level, level::LEDGERS)
                 && !matches!(what, Move::Left | Move::CameBack);
-            let ticket = match self.find().filter(|known| !(may_infer && starts_visit(known))) {
+            let ticket = match self.find(may_infer)? {
                 Some(known) => known.clone(),
                 None if may_infer => Arc::unwrap_or_clone(self.issue()?),
                 None => return Err(refuse(TICKET_UNKNOWN).with("ticket", &self.event.ticket)),
@@ -79,15 +71,37 @@ impl<'a> Report<'a> {
         found
     }
 
-    /// Returns the ticket that had the event's number at that time, in the system or else in Okno.
-    fn find(&self) -> Option<&'a Ticket> {
-        let (at, named) = (self.draft.at, self.namesakes());
-        let existed =
-            |one: &&Ticket| one.taken_ms <= at.now_ms + SKEW_MS || !Timeline::of(one).is_registered();
-        let own = super::TicketRef { day: at.day, number: self.event.ticket.clone() };
-        let own = self.queue.ticket(&own).filter(|one| one.outside.is_none());
-        let earlier = named.iter().copied().rfind(|one| one.taken_ms <= at.now_ms);
-        earlier.or_else(|| named.first().copied().into_iter().chain(own).find(existed))
+    /// Returns the ticket that had the event's number at that time, in the system or else in Okno. If `may_infer`,
+    /// the event may instead belong to a visit that is not known yet.
+    fn find(&self, may_infer: bool) -> Result<Option<&'a Ticket>, Refusal> {
+        let (at_ms, what, named) = (self.draft.at.now_ms, self.event.happened.as_move(), self.namesakes());
+        let is_over = |one: &&Ticket| {
+            let (last_ms, last) = Timeline::of(one).last();
+            let is_anew = matches!(what, Move::Called | Move::Begun) && at_ms > last_ms
+                || what == Move::Finished && at_ms - last_ms >= SKEW_MS;
+            // The system may not know that a clerk has served its visitor.
+            may_infer && is_anew && last == Move::Finished && one.source() != Source::Own
+        };
+        let existed = |one: &&Ticket| one.taken_ms <= at_ms + SKEW_MS || !Timeline::of(one).is_registered();
+        let (earlier, later) = named.split_at(named.partition_point(|one| one.taken_ms <= at_ms));
+        if let Some(known) = earlier.last().copied().filter(|one| !is_over(one)) {
+            return Ok(Some(known));
+        }
+        let Some(next) = later.first().copied().filter(existed) else {
+            let own = super::TicketRef { day: self.draft.at.day, number: self.event.ticket.clone() };
+            let own = self.queue.ticket(&own).filter(|one| one.outside.is_none() && earlier.is_empty());
+            return Ok(own.filter(|one| existed(one) && !is_over(one)));
+        };
+        // The event precedes a registration. Either the kiosk's clock is ahead, or the number has had another holder.
+        let timeline = Timeline::of(next);
+        match timeline.steps.iter().find(|step| step.1 != Move::Taken) {
+            _ if !may_infer || !timeline.is_registered() || what == Move::Called => Ok(Some(next)),
+            None if is_end(what) => {
+                Err(wrong_state(&next.state, "a visit whose earlier events have arrived"))
+            }
+            Some(&(ms, first)) if ms > next.taken_ms && (first == Move::Called || is_end(what)) => Ok(None),
+            _ => Ok(Some(next)),
+        }
     }
 
     fn register(&mut self) -> Result<Arc<Ticket>, Refusal> {
