@@ -86,6 +86,8 @@ async fn a_sale_is_opened(cluster: &Cluster) -> (String, proto::OpenCaseRequest)
     assert_eq!((refused.reason(), details.len()), ("ANSWERS_INVALID", 2), "{details:?}");
     assert!(details["flat.area"].starts_with("Площадь: "), "{details:?}");
     assert!(details["signed_on"].starts_with("Дата договора: "), "{details:?}");
+    let mut faults = refused.problem().violations.iter().map(|(_, text)| text.split_once(": ").unwrap().1);
+    assert!(faults.len() == 2 && faults.all(str::is_ascii), "the client asked for English: {details:?}");
 
     let open = proto::OpenCaseRequest {
         ticket: Some(desk::reference(&ticket)),

@@ -9,7 +9,7 @@ use crate::{
     access::grants::outside_rights,
     backend::Backend,
     call::{Call, ReadCall, WriteCall},
-    failure::{Failure, Result},
+    failure::{Failure, Language, Result},
     lookup::case_ref,
 };
 use okno_application::{
@@ -40,14 +40,15 @@ const SPARE_FACTS_BYTES: usize = 2_048;
 /// The node's verdict on answers. They are `None` if there are none to store.
 pub(super) type Verdict = Result<Option<FormAnswers>, Refusal>;
 
-/// Returns the refusal with one detail for each field that has a problem.
-fn invalid(problems: &[Problem]) -> Refusal {
+/// Returns the refusal with one detail for each field that has a problem. A form's labels are only Russian.
+fn invalid(problems: &[Problem], language: Language) -> Refusal {
     let mut refusal = refuse(ANSWERS_INVALID);
-    for Problem { path, label, ru, .. } in problems {
+    for Problem { path, label, ru, en, .. } in problems {
+        let fault = language.t(ru, en);
         let text = match label.char_indices().nth(LABEL_CHARS_MAX) {
-            _ if label.is_empty() => ru.clone(),
-            Some((end, _)) => format!("{}…: {ru}", &label[..end]),
-            None => format!("{label}: {ru}"),
+            _ if label.is_empty() => fault.to_owned(),
+            Some((end, _)) => format!("{}…: {fault}", &label[..end]),
+            None => format!("{label}: {fault}"),
         };
         refusal.details.entry(if path.is_empty() { FIELD } else { path }.to_owned()).or_insert(text);
     }
@@ -71,8 +72,9 @@ fn notes(service: &Service, form: &Form, answers: &Answers) -> AnswerNotes {
     AnswerNotes { facts, object: object.unwrap_or_default().to_owned(), reason: String::new() }
 }
 
-fn no_form() -> Refusal {
-    refuse(ANSWERS_INVALID).with(FIELD, "у этой услуги нет формы заявления")
+fn no_form(language: Language) -> Refusal {
+    refuse(ANSWERS_INVALID)
+        .with(FIELD, language.t("у этой услуги нет формы заявления", "this service has no application form"))
 }
 
 /// Returns the edition of a service that is in force today at an office.
@@ -128,26 +130,32 @@ impl Backend {
             return Ok(None);
         }
         let json = serde_json::Value::Object(refilled.answers).to_string();
-        let judged = self.judge(Some(service), &json, 0)?.ok().flatten();
+        let judged = self.judge(Some(service), &json, 0, Language::Russian)?.ok().flatten();
         Ok(judged.map(|answers| Box::new(Refilled { replaces: stored.body.sha256, answers })))
     }
 
     /// Validates and normalizes answers to the form of `service`. Without a service, the case itself will name the
     /// cause, unless the service has come into force in the meantime.
-    fn judge(&self, service: Option<&Service>, json: &str, edition: u32) -> Result<Verdict> {
+    fn judge(
+        &self,
+        service: Option<&Service>,
+        json: &str,
+        edition: u32,
+        language: Language,
+    ) -> Result<Verdict> {
         let Some(service) = service else { return Ok(Err(refuse(EDITION_CHANGED))) };
-        let parsed = parse_answers(json).map_err(|problem| invalid(&[problem]));
+        let parsed = parse_answers(json).map_err(|problem| invalid(&[problem], language));
         let answers = match expect_edition(service, edition).and(parsed) {
             Ok(answers) => answers,
             Err(refusal) => return Ok(Err(refusal)),
         };
         let Some(form) = &service.details.form else {
-            return Ok(if answers.is_empty() { Ok(None) } else { Err(no_form()) });
+            return Ok(if answers.is_empty() { Ok(None) } else { Err(no_form(language)) });
         };
         let fields = self.service_form(service)?;
         let validated = validate(&fields, &answers);
         if !validated.problems.is_empty() {
-            return Ok(Err(invalid(&validated.problems)));
+            return Ok(Err(invalid(&validated.problems, language)));
         }
         let is_stored = self.platform.level() >= level::RULES;
         let notes =
@@ -204,7 +212,7 @@ impl Call {
         let world = self.query.world();
         match in_force(&world, office, service, self.platform.now_ms()) {
             Some(service) if is_blank => Ok(expect_edition(service, edition).map(|()| None)),
-            service => self.judge(service, json, edition),
+            service => self.judge(service, json, edition, self.context.language),
         }
     }
 }
@@ -255,8 +263,8 @@ pub(super) async fn put(call: WriteCall, message: v1::PutAnswersRequest) -> Resu
         let newest = in_force(&world, &head.office, &head.service, call.platform.now_ms());
         newest.filter(|_| case.state() == State::Draft).or_else(|| case.service(&world.catalogue))
     });
-    let verdict = call.judge(service, &message.answers_json, message.edition)?;
-    let verdict = verdict.and_then(|answers| answers.ok_or_else(no_form));
+    let verdict = call.judge(service, &message.answers_json, message.edition, call.context.language)?;
+    let verdict = verdict.and_then(|answers| answers.ok_or_else(|| no_form(call.context.language)));
     let reason = okno_domain::typed::line(&message.reason);
     if !reason.is_empty() {
         call.require_level(level::RULES).await?;
