@@ -279,3 +279,39 @@ async fn an_extract_and_a_result_are_given_on_paper_with_their_marks() {
         ["paper-copy", "paper-copy", "receipt", "refusal"]
     );
 }
+
+#[tokio::test]
+async fn a_receipt_is_made_anew_after_its_payment_or_term_is_corrected() {
+    let cluster = Cluster::start(1).await;
+    queue::wait_level(&cluster).await;
+    let officer = cluster.officer();
+    let case = officer.open(1).await.unwrap();
+    officer.step(&case, Step::Accept(proto::AcceptStep {})).await.unwrap();
+    let once = proto::PrintCaseFormRequest { once: true, ..form(&case, "receipt") };
+    for reference in ["111111", "222222"] {
+        let payment = proto::RecordFeeRequest {
+            case_id: case.clone(),
+            reference: reference.into(),
+            paid_kopecks: 400_000,
+            checked: true,
+            ..Default::default()
+        };
+        officer.call(payment).await.unwrap();
+        let (sheet, _) = print_stored(&officer, once.clone()).await;
+        assert!(sheet.contains(&format!("платёж {reference}")), "{sheet}");
+    }
+    let extension = proto::ExtendTermRequest {
+        case_id: case.clone(),
+        length: Some(proto::extend_term_request::Length::Until(okno_e2e::calendars::day(60).to_string())),
+        ground: "письмо ведомства".into(),
+        ..Default::default()
+    };
+    okno_e2e::accounts::open(&cluster, people::HEAD).await;
+    let (server, kind) = (cluster.desk("web", "pages"), proto::AccountKind::Operator);
+    let head =
+        okno_e2e::accounts::sign_in(&server, kind, people::HEAD, okno_e2e::accounts::PASSWORD).await.unwrap();
+    let due: jiff::civil::Date = head.call(extension).await.unwrap().deadline.parse().unwrap();
+    let (sheet, print) = print_stored(&officer, once.clone()).await;
+    assert!(sheet.contains(&due.strftime("%d.%m.%Y").to_string()), "{sheet}");
+    assert_eq!(print_stored(&officer, once).await, (sheet, print));
+}

@@ -243,7 +243,7 @@ pub(crate) async fn print(
     if matches!(form, Form::Receipt | Form::Issue) {
         filled.batch = call.batch_of(&case, form)?;
     }
-    // A receipt is made anew when what it says is owed has changed. That of a released case stays until a document is added.
+    // Released versions made a receipt anew only in these cases, and their digests must still be recognised.
     let has_rules = case.service(&world.catalogue).is_some_and(|service| !service.details.rules.is_empty());
     let has_late_documents = filled.documents.iter().any(|one| !one.added_at.is_empty());
     if !filled.batch.is_empty() || form == Form::Receipt && (has_rules || has_late_documents) {
@@ -256,10 +256,24 @@ pub(crate) async fn print(
     if let Some(revocation) = case.revoked_steps().next_back().filter(|_| form == Form::Issue) {
         applicants = sha256(&[&applicants[..], &revocation.number.to_be_bytes()[..]].concat());
     }
-    let current = |print: &&Print| print.sheet.form == form.code() && print.sheet.applicants == applicants;
+    // A receipt is made anew when anything that it states has changed.
+    let (released, fee) = (applicants, &filled.fee);
+    let stated =
+        [&fee.reference, &fee.exemption, &filled.ready_by, &filled.missing_until, &filled.collect_in];
+    if form == Form::Receipt {
+        let fee = [&fee.amount, &fee.paid, &fee.status, &fee.payer];
+        applicants =
+            sha256(json!([released, stated, fee, filled.documents, filled.missing]).to_string().as_bytes());
+    }
+    let current = |print: &&Print| {
+        print.sheet.form == form.code() && [applicants, released].contains(&print.sheet.applicants)
+    };
     let (mut read_failure, mut once) = (None, message.once);
     if let Some(known) = case.prints().rfind(current).filter(|_| message.once && form != Form::Refund) {
         match call.sheet(known.sheet.file.id).await {
+            Ok(sheet)
+                if known.sheet.applicants != applicants
+                    && stated.iter().any(|text| !sheet.contains(*text)) => {}
             Ok(sheet) => return Ok(answer(None, sheet, known)),
             // The sheet was printed through the cluster and the link is now down, so render it again.
             Err(failure) if failure.reason() == LINE_NEEDED.code => once = false,
