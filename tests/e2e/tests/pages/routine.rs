@@ -118,6 +118,16 @@ async fn forms_store_a_calendar_an_agreement_and_a_notice() {
     tab.see("#examples", "Ждите до ");
     tab.is_accessible().await;
     assert_eq!(rules().await, shipped.replace("МФЦ: дело {{ number }} принято, срок до", "Ждите до"));
+    for (occasion, input, text, fault) in
+        [("booking-code", "sms", "Ваш код", "не получит код"), ("ready", "subject", "", "и тема, и текст")]
+    {
+        let before = rules().await;
+        tab.go(&format!("/admin/notices/{occasion}")).await;
+        tab.fill(input, text);
+        tab.press("Сохранить").await;
+        tab.see(&format!("[data-field={input}]"), fault);
+        assert_eq!(rules().await, before);
+    }
     for text in ["Дело \"выдано\"", ""] {
         tab.go("/admin/notices/issued").await;
         tab.fill("sms", text);

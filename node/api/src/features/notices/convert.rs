@@ -11,7 +11,7 @@ use okno_domain::{
     case::notices::{Choice, Notice, NoticeStatus, Noticed},
     entity::Refusal,
     exchange::BodyRef,
-    notice::{self, Method, Rules},
+    notice::{self, Method, Occasion, Rules},
     refusal::{NOTICE_RULES_INVALID, refuse},
 };
 use okno_proto::v1;
@@ -20,6 +20,7 @@ use std::collections::BTreeMap;
 
 /// The maximum number of characters in an SMS: ten segments in Russian, which is the mobile operators' limit.
 const SMS_MAX: usize = 670;
+const EXAMPLE_CODE: &str = "052916";
 /// The template variables of a fictional case: name, value, and whether the value may be empty in a real
 /// case.
 const EXAMPLE: [(&str, &str, bool); 13] = [
@@ -32,7 +33,7 @@ const EXAMPLE: [(&str, &str, bool); 13] = [
     ("service", "Выдача примерной справки", false),
     ("reason", "не хватает примерного документа", true),
     ("refusal", "да", true),
-    ("code", "052916", false),
+    ("code", EXAMPLE_CODE, false),
     ("day", "16.03.2026", false),
     ("time", "10:30", false),
     ("link", "https://mfc.example/public/booking/tikhaya.0123456789abcdef.0123456789abcdef01234567", true),
@@ -142,6 +143,10 @@ fn fill(source: &str, template: &notice::Template, sparse: bool) -> Result<Strin
         "" if !sparse => Err("a template that gives some text".to_owned()),
         text if way == Method::Sms && text.chars().count() > SMS_MAX => {
             Err(format!("at most {SMS_MAX} characters once it is filled"))
+        }
+        // Without the code, no new visitor could book.
+        text if template.occasion == Occasion::BookingCode && !text.contains(EXAMPLE_CODE) => {
+            Err("a text with {{ code }}".to_owned())
         }
         text => Ok(text.to_owned()),
     }

@@ -140,12 +140,25 @@ async fn save(admin: SignedIn, Path(code): Path<String>, posted: Posted) -> Page
 /// Shows the faults of texts, such as `on.ready.sms`, beside their inputs.
 fn placed(mut error: PageError) -> PageError {
     if error.is(reason::NOTICE_RULES_INVALID) {
-        let text = error.l.t(
-            "Проверьте длину текста и подстановки; у письма должны быть и тема, и текст",
-            "Check the length and the names in braces; a mail needs both a subject and a text",
-        );
-        let field = |(key, fault): (&String, &String)| {
-            (key.rsplit('.').next().unwrap_or(key).to_owned(), format!("{text} ({fault})"))
+        let l = error.l;
+        let field = |(key, fault): (&String, &String)| match Vec::from_iter(key.split('.'))[..] {
+            ["on", _] => (
+                "subject".into(),
+                l.t("У письма должны быть и тема, и текст", "A mail needs both a subject and a text").into(),
+            ),
+            ["on", "booking-code", input] if fault.ends_with("{{ code }}") => (
+                input.into(),
+                l.t(
+                    "Без {{ code }} посетитель не получит код",
+                    "Without {{ code }}, the visitor gets no code",
+                )
+                .into(),
+            ),
+            _ => {
+                let text =
+                    l.t("Проверьте длину текста и подстановки", "Check the length and the names in braces");
+                (key.rsplit('.').next().unwrap_or(key).to_owned(), format!("{text} ({fault})"))
+            }
         };
         error.fields = error.details.iter().map(field).collect();
         error.l.t("Ничего не сохранено", "Nothing was saved").clone_into(&mut error.text);

@@ -260,8 +260,10 @@ impl FormParser<'_> {
                     hours.push(DayHours { weekday, opens_minute, closes_minute });
                 }
                 _ => {
-                    let label =
-                        l.t("нужны часы вида 9:00 и 18:00", "hours such as 9:00 and 18:00 are needed");
+                    let label = l.t(
+                        "нужны часы вида 9:00 и 18:00, закрытие позже открытия",
+                        "hours such as 9:00 and a later 18:00 are needed",
+                    );
                     self.invalid("opens", format!("{}: {label}", l.t(ru, en)));
                 }
             }
