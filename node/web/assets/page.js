@@ -243,7 +243,7 @@ async function signIn(then) {
       form.elements.request.value = newId();
       return;
     }
-    const person = (of) => $('header .me a', of)?.title;
+    const person = (of) => $('header .me', of)?.dataset.person;
     if (person(new DOMParser().parseFromString(await (await ask('/account')).text(), 'text/html')) !== person(document)) {
       sessionStorage.removeItem('changed');
       location.reload();

@@ -123,7 +123,7 @@ fn staff_body(signed: &SignedIn, content: Markup) -> Markup {
                     }
                 }
                 (crate::manual::link(&signed.visit, path))
-                div.me {
+                div.me data-person=(signed.me.id) {
                     div { a href="/account" title=(signed.me.name) { (signed.me.name) } small { (labels::role(l, &signed.me.role)) } }
                     form method="post" action="/sign-out" { (super::parts::request()) button.plain { (l.t("Выйти", "Sign out")) } }
                 }

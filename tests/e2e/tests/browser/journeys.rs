@@ -219,7 +219,8 @@ async fn the_work_list_shows_fourteen_rows_and_a_complaint_survives_a_reload() {
     browser.until("an empty form for the next visitor", text_is, vec![json!("")]).await;
     browser.until("no stored text", "return !sessionStorage.getItem('changed')", Vec::new()).await;
 
-    // The session ends in another tab, and the next person must not see the text.
+    // The session ends in another tab, and the next person must not see the text, not even a namesake.
+    accounts::hire(&cluster, "namesake", "Липова Вера Примеровна", "head").await;
     let (is_hidden, sign_out) = (
         "return getComputedStyle(document.querySelector('main')).visibility === 'hidden'",
         "const form = document.querySelector('.me form'); fetch(form.action, { method: 'POST', body: new URLSearchParams(new FormData(form)) })",
@@ -227,8 +228,8 @@ async fn the_work_list_shows_fourteen_rows_and_a_complaint_survives_a_reload() {
     browser.fill("text", "Жалоба на руководителя").await;
     browser.client.execute(sign_out, Vec::new()).await.expect("a sign-out");
     browser.until("a hidden page", is_hidden, Vec::new()).await;
-    browser.fill("name", people::HEAD).await;
-    browser.fill("password", okno_e2e::accounts::PASSWORD).await;
+    browser.fill("name", "namesake").await;
+    browser.fill("password", accounts::PASSWORD).await;
     browser.keys(okno_e2e::browser::key::ENTER).await;
     browser.see("header .me", "Руководитель").await;
     browser.until("an empty form for the next person", text_is, vec![json!("")]).await;
