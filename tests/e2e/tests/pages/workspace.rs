@@ -63,6 +63,17 @@ async fn the_search_forgives_mistakes_and_names_the_party_that_matched() {
     clerk.see("#summary", "Кто что должен");
     clerk.see("#summary", "Заявителю осталось заплатить");
     clerk.is_accessible().await;
+    let payment =
+        v1::CasePayment { reference: "777".into(), paid_kopecks: 100, total_kopecks: 100, checked: true };
+    let part = v1::PutPaymentRequest {
+        case_id: first.case_id.clone(),
+        payment: Some(payment),
+        ..Default::default()
+    };
+    cluster.officer().call(part).await.unwrap();
+    search(&first.number).await;
+    clerk.see("#summary", "оплачена не полностью");
+    clerk.see("#fee", "оплачена не полностью");
 
     let request = v1::GetServiceRequest { code: people::SERVICE.into(), ..Default::default() };
     let ground = cluster.officer().call(request).await.unwrap().service.unwrap().suspension_reasons.remove(0);

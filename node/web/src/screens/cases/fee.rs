@@ -12,8 +12,11 @@ pub fn routes() -> Pages {
     )
 }
 
-pub fn status(l: Language, status: FeeStatus) -> Markup {
-    match status {
+pub fn status(l: Language, fee: &v1::CaseFee, unpaid_kopecks: u64) -> Markup {
+    match fee.status() {
+        FeeStatus::Due if (1..fee.kopecks).contains(&unpaid_kopecks) => {
+            html! { (Tag::Late.of(l.t("оплачена не полностью", "paid in part"))) }
+        }
         FeeStatus::Due | FeeStatus::Unspecified => {
             html! { (Tag::Late.of(l.t("не оплачена", "not paid"))) }
         }
@@ -110,7 +113,7 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Mar
         section #fee.panel {
             h2 { (l.t("Пошлина", "Fee")) }
             dl {
-                dt { (l.t("Сумма", "Sum")) } dd { @if fee.status() != FeeStatus::Unassessed { (labels::roubles(fee.kopecks)) " " } (status(l, fee.status())) }
+                dt { (l.t("Сумма", "Sum")) } dd { @if fee.status() != FeeStatus::Unassessed { (labels::roubles(fee.kopecks)) " " } (status(l, fee, owed.unpaid_kopecks)) }
                 @if let Some((_, name)) = exemption { dt { (l.t("Льгота", "Exemption")) } dd { (name) } }
                 @for one in &ledger.payments { dt { (l.t("Платёж", "Payment")) } dd { (one.reference) ", " (labels::roubles(one.paid_kopecks)) } }
                 @if owed.unpaid_kopecks > 0 && fee.paid_kopecks > 0 { dt { (l.t("Осталось заплатить", "Still due")) } dd { (labels::roubles(owed.unpaid_kopecks)) } }

@@ -34,8 +34,7 @@ pub fn section(l: Language, case: &v1::Case, offices: &[v1::Office]) -> Markup {
         @if owed.correcting { p { (l.t("Ведомство должно исправить результат.", "The authority must correct the result.")) } }
         @if let Some(fee) = &case.fee { p {
             (l.t("Пошлина: ", "Fee: ")) @if fee.status() != FeeStatus::Unassessed { (labels::roubles(fee.kopecks)) " " }
-            @if fee.status() == FeeStatus::Due && (1..fee.kopecks).contains(&owed.unpaid_kopecks) { (Tag::Late.of(l.t("оплачена не полностью", "paid in part"))) }
-            @else { (fee::status(l, fee.status())) }
+            (fee::status(l, fee, owed.unpaid_kopecks))
         } }
     };
     html! {
