@@ -106,10 +106,17 @@ pub fn run(arguments: &DevArgs) -> ExitCode {
             Some(directory) => (directory.clone(), false),
             None => (temporary_directory()?, true),
         };
-        let runtime = runtime()?;
+        let (runtime, is_reused) = (runtime()?, prepare::DevFile::path(&directory).exists());
         let outcome = runtime.block_on(scenario::run(arguments, &directory, &terminal));
         // Background tasks must not outlive the child processes that they call.
         runtime.shutdown_background();
+        if is_reused && outcome.is_err() {
+            terminal.plain(&tr!(
+                terminal,
+                "Демонстрации нужны её исходные услуги, соглашения и допуски. Если вы их изменили, укажите новый --dir",
+                "The demo needs its own services, agreements and grants. If you have changed them, give a new --dir"
+            ));
+        }
         if temporary {
             match &outcome {
                 Ok(()) => remove(&directory, &terminal),
