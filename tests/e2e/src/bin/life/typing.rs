@@ -189,6 +189,7 @@ impl Typist<'_> {
             "phone" => markers::phone(self.person(&owner)),
             "email" => format!("p{}@mail.example", self.person(&owner)),
             "document" => format!("0000 {:06}", self.person(&owner)),
+            "passport" => format!("0000{:06}", self.person(&owner)),
             "series" => "0000".into(),
             "number" if field.name.contains("identity") => format!("{:06}", self.person(&owner)),
             "birth_date" => "29.02.1980".into(),

@@ -85,6 +85,13 @@ impl Markers {
     pub fn note_upload(&mut self, form: &Form, before: &[v1::Case], cases: &[v1::Case]) {
         let is_sent =
             |person: &&u32| form.controls.iter().any(|field| field.value == people::snils(**person));
+        // A stale tab replaces a reception's applicant, and may take away the only copy of a СНИЛС.
+        let is_cleared = form.action.path() == "/reception/applicant"
+            && form.controls.iter().any(|field| field.name == "snils" && field.value.is_empty());
+        for field in form.controls.iter().filter(|field| is_cleared && field.name == "last_name") {
+            let is_party = |person: &u32| self.named.values().any(|named| named.contains(person));
+            self.searchable.retain(|person| is_party(person) || surname(*person) != field.value);
+        }
         self.searchable.extend(self.people.iter().filter(is_sent));
         self.has_stranger |= form.action.path() == "/complaints"
             && form.controls.iter().any(|field| {
