@@ -338,12 +338,15 @@ mod tests {
             ru: ru.into(),
             ..Problem::default()
         };
-        let refusal = invalid(&[
-            problem("flat.area", "Площадь", "нужно число"),
-            problem("flat.area", "Площадь", "вторая ошибка"),
-            problem("note", &"я".repeat(500), "заполните поле"),
-            problem("", "", "это не JSON"),
-        ]);
+        let refusal = invalid(
+            &[
+                problem("flat.area", "Площадь", "нужно число"),
+                problem("flat.area", "Площадь", "вторая ошибка"),
+                problem("note", &"я".repeat(500), "заполните поле"),
+                problem("", "", "это не JSON"),
+            ],
+            Language::Russian,
+        );
         assert_eq!(refusal.details.len(), 3);
         assert_eq!(refusal.details["flat.area"], "Площадь: нужно число");
         assert_eq!(refusal.details["note"], format!("{}…: заполните поле", "я".repeat(LABEL_CHARS_MAX)));
