@@ -257,7 +257,12 @@ async fn meets_old(bench: &mut Bench) {
     }
     bench.check(Invariant::StopsWhenWrong, served.is_empty(), format!("among the old cluster: {served:?}"));
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
+    // The restored node claims the old cluster's place on the target. `docs/runbooks/history-forked.md` undoes that.
+    let claim = Path::new(&target).join(&id);
+    eventually("the restored node's claim", BACKUP_WITHIN, async || claim.join("lineage.json").metadata())
+        .await;
     bench.cluster().kill(node);
+    std::fs::remove_dir_all(claim).expect("the drill's own files");
     bench.cluster().set_of(node, "cluster", "id", old.as_str());
     std::fs::remove_dir_all(&data).expect("the drill's own files");
     std::fs::rename(&aside, &data).expect("both stand in one file system");
