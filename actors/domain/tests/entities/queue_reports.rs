@@ -173,6 +173,7 @@ fn mishaps_count_the_same_today_and_in_a_backlog() {
         ("GF24 GB19 GC18 GR14 GF10 GR0 GC4 GB5", [2, 2, 0, 8, 10]),
         ("GR14 GC18 GB19 GF24 GB11 GF13 GC8 GR0", [2, 2, 0, 12, 7]),
         ("GR14 GF10! GR0 GC4 GB5 GF10 GC18 GB19 GF24", [2, 2, 0, 8, 10]),
+        ("GR0 GC4 GB5 GF10 GB11!", [1, 1, 0, 4, 5]),
         ("GR0 GC4 GB5 GF10 GB45 GF50", [2, 2, 0, 4, 10]),
         ("GR0 GC4 GB5 GF10 GF50 GB45 GC44 GR40", [2, 2, 0, 8, 10]),
         ("GR0 GC4 GB5 GF10 GR40 GC38 GB39 GF50", [2, 2, 0, 4, 15]),

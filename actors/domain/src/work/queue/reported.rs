@@ -77,8 +77,9 @@ impl<'a> Report<'a> {
         let (at_ms, what, named) = (self.draft.at.now_ms, self.event.happened.as_move(), self.namesakes());
         let is_over = |one: &&Ticket| {
             let (last_ms, last) = Timeline::of(one).last();
-            let is_anew = matches!(what, Move::Called | Move::Begun) && at_ms > last_ms
-                || what == Move::Finished && at_ms - last_ms >= SKEW_MS;
+            // Without a call, a start or an end so soon is more likely a stray event of the finished visit.
+            let is_anew = what == Move::Called && at_ms > last_ms
+                || matches!(what, Move::Begun | Move::Finished) && at_ms - last_ms >= SKEW_MS;
             // The system may not know that a clerk has served its visitor.
             may_infer && is_anew && last == Move::Finished && one.source() != Source::Own
         };
