@@ -25,6 +25,8 @@ const OFFICE: &str = "tikhaya";
 const FAIRNESS_MINUTES: u16 = 20;
 const FAIRNESS_MS: i64 = FAIRNESS_MINUTES as i64 * MINUTE_MS;
 const NORM_MS: i64 = 15 * MINUTE_MS;
+/// The operation in which an outside system reports a registration or a call.
+const REPORT: u8 = 39;
 
 fn settings(by_load: bool) -> QueueSettings {
     QueueSettings {
@@ -111,7 +113,8 @@ struct End {
 }
 
 impl Ledger {
-    fn read(&mut self, world: &World) {
+    /// Reads the new events. If they follow a `report`, their ends are assumed and have no service time.
+    fn read(&mut self, world: &World, report: bool) {
         for (_, event) in &world.queue_events[self.read..] {
             if let Event::Uncounted { ticket, .. } = event {
                 assert!(self.ended.remove(ticket) && self.tickets[ticket].outside.is_some());
@@ -160,10 +163,9 @@ impl Ledger {
             if ticket.state.is_final() && self.ended.insert(name.clone()) {
                 let wait = ticket.called_first_ms.map(|called| (called - ticket.wait_from_ms).max(0));
                 let (ending, service) = match &ticket.state {
-                    TicketState::Finished { begun_ms: Some(begun), finished_ms, .. } => (
-                        "served",
-                        (!ticket.awaits_report()).then(|| ticket.served_before_ms + finished_ms - begun),
-                    ),
+                    TicketState::Finished { begun_ms: Some(begun), finished_ms, .. } => {
+                        ("served", (!report).then(|| ticket.served_before_ms + finished_ms - begun))
+                    }
                     TicketState::Finished { .. } => ("did-not-come", None),
                     TicketState::Closed { why: okno_domain::queue::Closing::Left, .. } => ("left", None),
                     _ => ("unserved", None),
@@ -519,7 +521,7 @@ fn night_after(world: &mut World) {
 /// Checks that the nightly sweep closes and removes all remaining tickets.
 fn end(world: &mut World, ledger: &mut Ledger) {
     night_after(world);
-    ledger.read(world);
+    ledger.read(world, false);
     ledger.check(world);
     let Some(queue) = world.queues.get(OFFICE).map(|stored| &stored.state) else { return };
     let taken: BTreeSet<_> = ledger.tickets.keys().cloned().collect();
@@ -533,12 +535,15 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 160, ..ProptestConfig::default() })]
 
     #[test]
-    fn days_of_an_office(history in ops(), by_load in any::<bool>()) {
+    fn days_of_an_office(history in ops(), by_load in any::<bool>(), is_raised in any::<bool>()) {
         let mut world = world(by_load);
+        if is_raised {
+            world.level = okno_domain::level::LEDGERS;
+        }
         let mut ledger = Ledger::default();
         for op in &history {
             play(&mut world, op);
-            ledger.read(&world);
+            ledger.read(&world, op.what == REPORT);
             ledger.check(&world);
             check_subsets(&world);
         }
