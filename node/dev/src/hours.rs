@@ -1,7 +1,7 @@
 //! The offices' opening hours.
 //!
 //! A closed office issues no tickets, but people try the demo at any hour. The current day is therefore a special
-//! day that lasts around the clock, and planned breaks keep appointments out of its night.
+//! day that lasts around the clock. Its night is no planned break, because expected waits would count that in.
 
 use crate::{client::DemoClient, fixtures};
 use anyhow::{Context, Result};
@@ -9,7 +9,6 @@ use jiff::civil::Date;
 use okno_client::v1 as proto;
 use std::time::Duration;
 
-const NIGHT: [&str; 2] = ["00:00-08:00", "20:00-24:00"];
 const POLL: Duration = Duration::from_secs(1);
 
 fn today() -> Date {
@@ -47,8 +46,7 @@ fn opened(mut settings: proto::QueueSettings, today: Date) -> proto::QueueSettin
             proto::DayHours { weekday, opens_minute: opens * 60, closes_minute: closes * 60 }
         };
         settings.hours = (1..=6).map(hours).collect();
-        let booking = settings.booking.get_or_insert_default();
-        (booking.by_windows, booking.breaks) = (Some(true), NIGHT.map(str::to_owned).into());
+        settings.booking.get_or_insert_default().by_windows = Some(true);
     }
     let (day, special) = (today.to_string(), &mut settings.special_days.get_or_insert_default().days);
     special.retain(|other| other.day > day);

@@ -106,7 +106,10 @@ pub fn run(arguments: &DevArgs) -> ExitCode {
             Some(directory) => (directory.clone(), false),
             None => (temporary_directory()?, true),
         };
-        let (runtime, is_reused) = (runtime()?, prepare::DevFile::path(&directory).exists());
+        let (runtime, is_reused) = (runtime()?, prepare::is_prepared(&directory));
+        if is_reused {
+            expect_stopped(&directory, &terminal)?;
+        }
         let outcome = runtime.block_on(scenario::run(arguments, &directory, &terminal));
         // Background tasks must not outlive the child processes that they call.
         runtime.shutdown_background();
@@ -139,6 +142,21 @@ pub fn run(arguments: &DevArgs) -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+/// Refuses a cluster whose ports are taken. If its nodes run already, the scenario would change their data.
+fn expect_stopped(directory: &Path, terminal: &Terminal) -> Result<()> {
+    for node in prepare::DevFile::read(directory)?.nodes {
+        let (address, directory) = (node.clients, directory.display());
+        std::net::TcpListener::bind(address).with_context(|| {
+            tr!(
+                terminal,
+                "Кластер в {directory} уже работает, или адрес {address} занят другой программой. Остановите их или укажите другой --dir",
+                "The cluster in {directory} runs already, or another program has {address}. Stop it, or give another --dir"
+            )
+        })?;
+    }
+    Ok(())
 }
 
 fn runtime() -> Result<tokio::runtime::Runtime> {

@@ -229,8 +229,8 @@ async fn play(
     let tickets = terminal.counted(verified.tickets, ["талон", "талона", "талонов"], "ticket");
     terminal.step(&tr!(
         terminal,
-        "Каждый узел прочитан из своего хранилища: {cases}, {documents}, {steps}, {tickets} — всё на месте, ничего дважды",
-        "Each node's own database has all {cases}, {documents}, {steps} and {tickets}, and nothing twice"
+        "Каждый узел прочитан из своего хранилища: {cases}, {documents}, {steps}, {tickets} этого запуска — всё на месте, ничего дважды",
+        "Each node's own database has all {cases}, {documents}, {steps} and {tickets} of this run, and nothing twice"
     ));
     let (index, chain) = (verified.chain_index, short(&verified.chain));
     terminal.detail(&tr!(

@@ -148,6 +148,50 @@ fn a_dev_cluster_serves_calls_stops_on_ctrl_c_and_restarts() {
     assert!(output.status.success(), "{out}\n{err}");
 }
 
+#[test]
+fn a_demo_at_night_expects_a_short_wait_and_refuses_a_second_start() {
+    let _alone = exclusive_lock();
+    let directory = tempfile::tempdir().unwrap();
+    let (dir, log) = (directory.path().join("cluster"), directory.path().join("out.txt"));
+    let clock = okno_drills::clock::Library::build(directory.path()).clock(1);
+    let night = "2026-12-16T01:00:00+07:00".parse::<jiff::Timestamp>().unwrap();
+    clock.set(night.as_millisecond() - jiff::Timestamp::now().as_millisecond());
+    let command = |program: &str| {
+        let mut command = bare(&binary().with_file_name(program));
+        command.envs(clock.environment()).stdin(Stdio::null());
+        command
+    };
+    let arguments = ["dev", "--lang", "en", "--nodes", "1", "--dir", dir.to_str().unwrap()];
+    let mut dev =
+        command("okno").args(arguments).stdout(std::fs::File::create(&log).unwrap()).spawn().unwrap();
+    wait_for(Duration::from_secs(120), || {
+        std::fs::read_to_string(&log).unwrap().contains("everybody's password").then_some(())
+    });
+    let officer = |arguments: &[&str]| {
+        let output = command("oknoctl")
+            .args(["--config", dir.join("oknoctl.toml").to_str().unwrap(), "--as", "operator", "-o", "json"])
+            .args(arguments)
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
+        serde_json::from_slice::<serde_json::Value>(&output.stdout).unwrap()
+    };
+    officer(&["queue", "open-window", "--office", "tikhaya", "--window", "1"]);
+    let waits = officer(&["call", "QueueService/GetWaits", r#"{"office": "tikhaya"}"#]);
+
+    let tickets = || officer(&["queue", "list", "--office", "tikhaya"])["tickets"].clone();
+    let before = (tickets(), std::fs::read_to_string(dir.join("dev.json")).unwrap());
+    let second = command("okno").args(arguments).arg("--once").output().unwrap();
+    let after = (tickets(), std::fs::read_to_string(dir.join("dev.json")).unwrap());
+    okno_e2e::cluster::signal_process(&dev, libc::SIGINT);
+    assert!(wait_for(Duration::from_secs(60), || dev.try_wait().unwrap()).success());
+
+    assert!(waits["newcomer_minutes"].as_u64().is_some_and(|minutes| minutes < 180), "{waits}");
+    assert_eq!(before, after);
+    assert_eq!(second.status.code(), Some(1));
+    assert!(String::from_utf8_lossy(&second.stderr).contains("runs already"), "{second:?}");
+}
+
 /// The start page leads to every role, and the clerk can call a visitor at once, also beside the kiosk.
 async fn check_start_page(address: &str) {
     let browser = Browser::open().await;
@@ -197,7 +241,8 @@ fn check_living_office(oknoctl: &dyn Fn(&[&str]) -> serde_json::Value) {
     assert!(settings.contains(r#""opens_minute":480"#), "{settings}");
     let zone = jiff::tz::TimeZone::fixed(jiff::tz::offset(7));
     let today = jiff::Timestamp::now().to_zoned(zone.clone()).date();
-    for day in today.series(jiff::Span::new().days(1)).take(7) {
+    // Only today is open around the clock.
+    for day in today.series(jiff::Span::new().days(1)).skip(1).take(7) {
         let day = day.to_string();
         let slots = ["queue", "slots", "--office", "tikhaya", "--service", "mvd.passport", "--day", &day];
         for slot in items(&slots, "slots") {
