@@ -242,8 +242,7 @@ impl DemoClient {
         Ok(())
     }
 
-    /// Finishes any ticket that an earlier run in the same directory left at a window. A window can hold only
-    /// one called ticket.
+    /// Finishes any ticket that an earlier run in the same directory left at a window, and opens the window.
     pub async fn clear_window(&self, office: &str, window: &str, ledger: &Ledger) -> Result<(), CallError> {
         let states = [proto::TicketState::Called, proto::TicketState::InService];
         let mut page_token = String::new();
@@ -263,10 +262,17 @@ impl DemoClient {
                 self.finish_service(ledger, ticket, window).await?;
             }
             if page.next_page_token.is_empty() {
-                return Ok(());
+                return self.open_window(office, window).await;
             }
             page_token = page.next_page_token;
         }
+    }
+
+    /// Opens a window that a user has closed or left unattended.
+    pub async fn open_window(&self, office: &str, window: &str) -> Result<(), CallError> {
+        self.read(proto::OpenWindowRequest { meta: None, office: office.into(), window: window.into() })
+            .await?;
+        Ok(())
     }
 
     /// Lists all tickets of an office from the called node's local store, each with the metadata of its read.
@@ -306,6 +312,11 @@ impl DemoClient {
     pub async fn window(&self, office: &str, window: &str) -> Result<Option<proto::Desk>, CallError> {
         let request = proto::ListDesksRequest { read: None, office: office.into(), window: window.into() };
         Ok(self.read(request).await?.desks.into_iter().next())
+    }
+
+    pub async fn queue_settings(&self, office: &str) -> Result<proto::QueueSettings, CallError> {
+        let request = proto::GetQueueSettingsRequest { office: office.into(), ..Default::default() };
+        Ok(self.read(request).await?.settings.unwrap_or_default())
     }
 
     pub async fn put_queue_settings(&self, settings: proto::QueueSettings) -> Result<(), CallError> {
@@ -395,13 +406,14 @@ impl DemoClient {
 
     /// Loads the sample offices, windows and staff into the directory.
     pub async fn load_directory(&self) -> Result<(), CallError> {
-        for office in fixtures::offices() {
-            self.read(proto::PutOfficeRequest { meta: None, office: Some(office) }).await?;
+        for (n, office) in (1..).zip(fixtures::offices()) {
+            let office = Some(proto::Office { details: Some(fixtures::office_details(n)), ..office });
+            self.read(proto::PutOfficeRequest { meta: None, office }).await?;
         }
         for window in fixtures::windows() {
             self.read(proto::PutWindowRequest { meta: None, window: Some(window) }).await?;
         }
-        for person in fixtures::people() {
+        for person in fixtures::people().into_iter().chain(fixtures::further_people()) {
             self.read(proto::PutPersonRequest { meta: None, person: Some(person) }).await?;
         }
         Ok(())

@@ -38,27 +38,6 @@ pub async fn open(cluster: &DevCluster, l: Language) -> Result<String> {
     let admin = cluster.client("admin", "dev")?.into_client();
     let pages = cluster.client("web", "pages")?.into_client();
     let home = cluster.file.nodes.first().context("no nodes")?.pages.clone();
-    for person in fixtures::further_people() {
-        admin
-            .call(proto::PutPersonRequest { meta: None, person: Some(person) })
-            .await
-            .context("adding staff")?;
-    }
-    for (n, office) in (1..).zip(fixtures::offices()) {
-        let asked = proto::GetQueueSettingsRequest { office: office.code.clone(), ..Default::default() };
-        let found = admin.call(asked).await.context("reading an office's queue settings")?;
-        let mut settings = found.response.settings.unwrap_or_default();
-        settings.rating_needs_code = Some(true);
-        admin
-            .call(proto::PutQueueSettingsRequest { meta: None, settings: Some(settings) })
-            .await
-            .context("setting an office's rule for ratings")?;
-        let office = Some(proto::Office { details: Some(fixtures::office_details(n)), ..office });
-        admin
-            .call(proto::PutOfficeRequest { meta: None, office })
-            .await
-            .context("adding an office's details")?;
-    }
     for (id, _) in PEOPLE {
         create_account(&admin, &pages, id).await.with_context(|| format!("opening the account of {id}"))?;
     }

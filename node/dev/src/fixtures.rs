@@ -146,7 +146,7 @@ pub fn people() -> Vec<proto::OfficePerson> {
     all
 }
 
-/// Returns the people who are not among [`people`], because their roles need feature level 9.
+/// Returns the people who use only the pages.
 pub fn further_people() -> Vec<proto::OfficePerson> {
     let person = |id: &str, name: &str, role: &str| proto::OfficePerson {
         person_id: id.into(),

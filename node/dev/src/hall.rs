@@ -92,6 +92,7 @@ impl HallDemo<'_> {
             "After {time}, window {window} is marked as unattended"
         ));
         wait_for_window(self.officer, "the visitor who goes back", |desk| desk.ticket.is_none()).await?;
+        self.officer.open_window(office, OTHER_WINDOW).await.context("opening the other window")?;
         let again = self
             .officer
             .call_next(self.ledger, office, OTHER_WINDOW)
@@ -118,12 +119,9 @@ impl HallDemo<'_> {
     }
 
     async fn settings(&self, cluster: &DevCluster) -> Result<()> {
-        let settings = proto::QueueSettings {
-            office: fixtures::STORY_OFFICE.into(),
-            unattended_grace_seconds: Some(GRACE_SECONDS),
-            ..proto::QueueSettings::default()
-        };
-        let admin = cluster.client("admin", "dev")?;
+        let admin = cluster.admin();
+        let found = admin.queue_settings(fixtures::STORY_OFFICE).await?;
+        let settings = proto::QueueSettings { unattended_grace_seconds: Some(GRACE_SECONDS), ..found };
         admin.put_queue_settings(settings).await.context("the settings of the office's queue")
     }
 }

@@ -19,10 +19,8 @@ fn today() -> Date {
 /// Gives weekly hours to the offices that have none, and opens all offices for the whole of today.
 pub async fn set(admin: &DemoClient) -> Result<()> {
     for office in fixtures::offices() {
-        let request = proto::GetQueueSettingsRequest { office: office.code, ..Default::default() };
-        let found = admin.read(request).await.context("reading an office's hours")?;
-        let settings = opened(found.settings.unwrap_or_default(), today());
-        admin.put_queue_settings(settings).await.context("setting an office's hours")?;
+        let found = admin.queue_settings(&office.code).await.context("reading an office's hours")?;
+        admin.put_queue_settings(opened(found, today())).await.context("setting an office's hours")?;
     }
     Ok(())
 }
@@ -47,6 +45,7 @@ fn opened(mut settings: proto::QueueSettings, today: Date) -> proto::QueueSettin
         };
         settings.hours = (1..=6).map(hours).collect();
         settings.booking.get_or_insert_default().by_windows = Some(true);
+        settings.rating_needs_code = Some(true);
     }
     let (day, special) = (today.to_string(), &mut settings.special_days.get_or_insert_default().days);
     special.retain(|other| other.day > day);

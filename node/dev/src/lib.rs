@@ -51,7 +51,7 @@ pub struct DevArgs {
     #[arg(long)]
     pub once: bool,
     /// The directory for certificates, settings, data and logs; temporary by default. If it already holds a
-    /// development cluster, that cluster is started again.
+    /// development cluster, that cluster is started again with its data, and the story is played again.
     #[arg(long, value_name = "DIR")]
     pub dir: Option<PathBuf>,
     /// Number of nodes.

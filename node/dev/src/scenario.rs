@@ -148,7 +148,8 @@ async fn play(
 
     // The catalogue's forms and fees need the newest feature level.
     cluster.wait_level().await?;
-    let service = load_data(cluster, terminal).await?;
+    load_data(cluster, terminal).await?;
+    let service = choose_service(cluster).await?;
     channel::install(cluster.admin(), &service.code, terminal).await?;
 
     pass_midnight(terminal).await;
@@ -273,12 +274,20 @@ async fn pass_midnight(terminal: &Terminal) {
     }
 }
 
-/// Loads the bundled catalogue and the sample directory through the public API. Returns the service that the
-/// story uses.
-async fn load_data(cluster: &DevCluster, terminal: &Terminal) -> Result<Rc<proto::Service>> {
-    let admin = cluster.admin();
+/// Loads the bundled catalogue and the sample directory through the public API. A second load would undo the
+/// user's changes, so each cluster gets only one.
+async fn load_data(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
+    let (admin, mark) = (cluster.admin(), cluster.file.directory.join("samples-loaded"));
+    if mark.exists() {
+        terminal.step(terminal.l.t(
+            "Ваши изменения сохранены. Демонстрация снова обслужит очередь, вернёт свои модули обмена и пароли своих сотрудников",
+            "Your changes stay. The demo serves the queue again, and resets its own modules and its people's passwords",
+        ));
+        return Ok(());
+    }
     let loaded = admin.load_catalogue().await.context("loading the catalogue")?;
     admin.load_directory().await.context("loading the directory")?;
+    std::fs::write(&mark, "").with_context(|| format!("writing {}", mark.display()))?;
     let records = terminal.counted(
         (loaded.changed + loaded.unchanged) as usize,
         ["запись", "записи", "записей"],
@@ -290,9 +299,13 @@ async fn load_data(cluster: &DevCluster, terminal: &Terminal) -> Result<Rc<proto
         "Загружены каталог услуг ({records}) и {centres} с сотрудниками",
         "The catalogue of services ({records}) and {centres} with their staff are loaded"
     ));
-    // The story needs a service that an authority decides for individuals, with an application form and a
-    // suspension reason. It has one visitor, so the fewer parties the service wants, the better.
-    let services = admin.list_services().await.context("listing services")?;
+    Ok(())
+}
+
+/// Returns a service that an authority decides for individuals, with an application form and a suspension
+/// reason. The story has one visitor, so the fewer parties the service wants, the better.
+async fn choose_service(cluster: &DevCluster) -> Result<Rc<proto::Service>> {
+    let services = cluster.admin().list_services().await.context("listing services")?;
     let suited = |service: &&proto::Service| {
         let takes_citizens = service.receivers.is_empty()
             || service.receivers.iter().any(|kind| *kind == i32::from(proto::ReceiverKind::Person));

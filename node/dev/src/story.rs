@@ -108,14 +108,10 @@ impl Story<'_> {
             l.t("Пришёл межведомственный ответ: сведения подтверждены", "The other agency confirms the data"),
         )
         .await?;
-        let register = Step::SendToAuthority(proto::SendToAuthorityStep { register_number: "Р-1".into() });
         self.step(
             &case,
-            register,
-            l.t(
-                "Комплект передан в ведомство по реестру Р-1",
-                "The papers go to the authority, in register Р-1",
-            ),
+            Step::SendToAuthority(Default::default()),
+            l.t("Комплект передан в ведомство", "The papers go to the authority"),
         )
         .await?;
         self.suspension(&case).await?;

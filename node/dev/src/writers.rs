@@ -76,9 +76,7 @@ impl Writer {
         }
         for next in [
             Step::Accept(proto::AcceptStep {}),
-            Step::SendToAuthority(proto::SendToAuthorityStep {
-                register_number: format!("Р-{}", self.number + 1),
-            }),
+            Step::SendToAuthority(Default::default()),
             Step::ReceiveResult(proto::ReceiveResultStep {
                 reference: "результат".into(),
                 note: String::new(),

@@ -92,13 +92,17 @@ fn a_dev_cluster_serves_calls_stops_on_ctrl_c_and_restarts() {
     let directory = tempfile::tempdir().unwrap();
     let dir = directory.path().join("cluster");
     let log = directory.path().join("out.txt");
-    let mut dev = bare(&binary())
-        .args(["dev", "--lang", "en", "--dir", dir.to_str().unwrap()])
-        .stdin(Stdio::null())
-        .stdout(std::fs::File::create(&log).unwrap())
-        .stderr(Stdio::inherit())
-        .spawn()
-        .unwrap();
+    let start = |flags: &[&str]| {
+        bare(&binary())
+            .args(["dev", "--lang", "en", "--dir", dir.to_str().unwrap()])
+            .args(flags)
+            .stdin(Stdio::null())
+            .stdout(std::fs::File::create(&log).unwrap())
+            .stderr(Stdio::inherit())
+            .spawn()
+            .unwrap()
+    };
+    let mut dev = start(&[]);
     let log_text = || std::fs::read_to_string(&log).unwrap_or_default();
     let start_page = wait_for(Duration::from_secs(120), || {
         let line = log_text().lines().last()?.strip_prefix("Open ")?.to_owned();
@@ -135,6 +139,18 @@ fn a_dev_cluster_serves_calls_stops_on_ctrl_c_and_restarts() {
         windows.iter().any(|window| window["window"] == "3" && window["unattended"] == true).then_some(())
     });
 
+    oknoctl(&["directory", "office", "put", "tikhaya", "--name", "Мой центр"]);
+    oknoctl(&["directory", "person", "put", "dubov", "--name", "Правкин Олег"]);
+    oknoctl(&["queue", "settings", "set", "--office", "tikhaya", "norm_minutes=22"]);
+    oknoctl(&["queue", "close-window", "--office", "tikhaya", "--window", "3"]);
+    let edits = || {
+        let office = oknoctl(&["directory", "office", "show", "tikhaya"]);
+        let person = oknoctl(&["directory", "person", "show", "dubov"]);
+        let queue = oknoctl(&["queue", "settings", "show", "--office", "tikhaya"]);
+        [&office["office"]["name"], &person["person"]["name"], &queue["settings"]["norm_minutes"]]
+            .map(ToString::to_string)
+    };
+
     okno_e2e::cluster::signal_process(&dev, libc::SIGINT);
     let status = wait_for(Duration::from_secs(60), || dev.try_wait().unwrap());
     assert!(status.success(), "{status}: {}", log_text());
@@ -143,9 +159,16 @@ fn a_dev_cluster_serves_calls_stops_on_ctrl_c_and_restarts() {
     assert_eq!(file["pid"], serde_json::Value::Null);
 
     // Run again on the same directory: the nodes keep their data and the demo repeats.
-    let output = okno(&["dev", "--once", "--dir", dir.to_str().unwrap()]);
-    let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    assert!(output.status.success(), "{out}\n{err}");
+    let mut dev = start(&["--verbose"]);
+    wait_for(Duration::from_secs(180), || {
+        assert_eq!(dev.try_wait().unwrap(), None, "{}", log_text());
+        log_text().contains("everybody's password").then_some(())
+    });
+    let kept = edits();
+    okno_e2e::cluster::signal_process(&dev, libc::SIGINT);
+    assert!(wait_for(Duration::from_secs(60), || dev.try_wait().unwrap()).success(), "{}", log_text());
+    assert_eq!(kept, ["\"Мой центр\"", "\"Правкин Олег\"", "22"]);
+    assert!(log_text().contains("Your changes stay"), "{}", log_text());
 }
 
 #[test]
