@@ -280,8 +280,8 @@ async fn load_data(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
     let (admin, mark) = (cluster.admin(), cluster.file.directory.join("samples-loaded"));
     if mark.exists() {
         terminal.step(terminal.l.t(
-            "Ваши изменения сохранены. Демонстрация снова обслужит очередь, вернёт свои модули обмена и пароли своих сотрудников",
-            "Your changes stay. The demo serves the queue again, and resets its own modules and its people's passwords",
+            "Ваши изменения услуг, центров и сотрудников сохранены. Демонстрация снова обслужит очередь и задаст свои модули обмена, пароли, часы работы на сегодня, а с --verbose и unattended_grace_seconds",
+            "Your changes stay in services, offices and staff. The demo serves the queue again, and resets its modules, its passwords, today's hours and, with --verbose, unattended_grace_seconds",
         ));
         return Ok(());
     }
