@@ -11,7 +11,14 @@ use crate::entities::{
     world::{Partition, World},
 };
 use okno_domain::{
-    case::{Addressee, Command, Event, FeeStatus, State, Step, StepKind, routes::leads_to},
+    case::{
+        Addressee, Command, Event, FeeStatus, State, Step, StepKind,
+        ledger::{
+            self,
+            money::{Payment, PaymentChange},
+        },
+        routes::leads_to,
+    },
     catalogue::{Route, Term},
     entity::Entity,
     office_sync::{ConflictKind, OfflineAction},
@@ -230,6 +237,37 @@ fn offline_digests_are_those_of_level_ten() {
     assert_eq!(
         [draft, digest(&apart.cluster)],
         ["4362f655433450bf7663b533731a71ca", "f107a02310427f7122e5f90b2f512493"]
+    );
+}
+
+/// An office server of release 393d636 sends these digests, and its work must replay at every later level.
+#[test]
+fn offline_digests_are_those_of_level_eleven() {
+    let payment = |reference: &str, share| {
+        let payment = Payment { reference: reference.into(), share, total: share, checked: false };
+        let change = PaymentChange { payment, ..PaymentChange::default() };
+        Command::Ledger(Box::new(ledger::Command::Pay(change)))
+    };
+    let digest = |world: &World, id| {
+        format!("{:032x}", u128::from_be_bytes(case(world, id).precondition(None).digest))
+    };
+    let mut world = world_on(Route::Authority);
+    world.level = 11;
+    let id = open_with(&mut world, "{}");
+    world.case(&id, &correct([person(), numbered(1)])).unwrap();
+    world.case(&id, &payment("1", 50_000)).unwrap();
+    let draft = digest(&world, &id);
+
+    let mut apart = Partition::of(world);
+    apart.cluster.level = u32::MAX;
+    give(&mut apart.office, &id, &Work::Answers(7));
+    apart.office.case(&id, &payment("2", 150_000)).unwrap();
+    step(&mut apart.office, &id, Step::Accept);
+    assert_eq!(apart.conflicts(), []);
+    assert_eq!(case(&apart.cluster, &id).payments(), case(&apart.office, &id).payments());
+    assert_eq!(
+        [draft, digest(&apart.cluster, &id)],
+        ["bb03fa5255b9a2ab2dff96d9340b2017", "aec1a677d2cb524ff67b92653b69852a"]
     );
 }
 

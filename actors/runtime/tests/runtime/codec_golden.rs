@@ -43,7 +43,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use std::{collections::BTreeMap, fs, path::PathBuf, sync::Arc};
 
 /// The feature level of the last release. It gains no more files.
-const RELEASED_LEVEL: u32 = 10;
+const RELEASED_LEVEL: u32 = 11;
 
 fn name(what: RecordKind) -> String {
     let (what, kind) = match what {

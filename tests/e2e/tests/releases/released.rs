@@ -34,6 +34,11 @@ const REMEMBERED_S: u64 = 7 * 24 * 3_600;
 const REPORTED_MAX: usize = 20;
 
 #[tokio::test]
+async fn data_from_393d636_is_intact_and_usable() {
+    data_is_intact_and_usable("393d636", 11).await;
+}
+
+#[tokio::test]
 async fn data_from_4d322a4_is_intact_and_usable() {
     data_is_intact_and_usable("4d322a4", 10).await;
 }
