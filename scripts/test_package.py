@@ -52,7 +52,7 @@ class Description(unittest.TestCase):
                 self.assertTrue(list(package.ROOT.glob(pattern)), pattern)
 
     def test_the_makefile_builds_the_packaged_crates(self) -> None:
-        lines = (package.ROOT / "Makefile").read_text(encoding="utf-8").splitlines()
+        lines = (package.ROOT / "scripts/make/settings.mk").read_text(encoding="utf-8").splitlines()
         shipped = next(line for line in lines if line.startswith("SHIPPED :=")).split()[3::2]
         self.assertCountEqual(shipped, [crate for description in self.packages.values() for crate in description["crates"]])
 

@@ -19,7 +19,7 @@ pub fn faulty() -> PathBuf {
         .args(["--profile", if profile == "debug" { "dev" } else { profile }])
         .args(["--features", "okno-node/test-faults,okno-chaos/mutants"])
         .args(["--bin", "okno-faulty"])
-        // See `TEST_FEATURES` in the Makefile.
+        // See `TEST_FEATURES` in scripts/make/settings.mk.
         .args(["--example", "version"])
         .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."))
         .env("CARGO_TARGET_DIR", folder.parent().expect("<target>/<profile>"));

@@ -206,10 +206,10 @@ fn a_build_of_one_crate_has_the_features_of_the_workspace() {
     assert!(lacking.is_empty(), "add these to tests/features/Cargo.toml: {lacking:#?}");
 }
 
-/// `make test` runs rustdoc only on the crates that the Makefile names.
+/// `make test` runs rustdoc only on the crates that `DOCTESTS` names.
 #[test]
 fn every_doctest_is_run() {
-    let makefile = fs::read_to_string(root().join("Makefile")).expect("Makefile");
+    let makefile = fs::read_to_string(root().join("scripts/make/stages.mk")).expect("stages.mk");
     let listed = makefile.lines().find(|line| line.starts_with("DOCTESTS")).expect("the list");
     let sources = sources();
     for (name, (folder, _)) in
@@ -302,10 +302,13 @@ fn no_test_is_ignored() {
 
 #[test]
 fn no_test_is_retried() {
-    for file in [".config/nextest.toml", "Makefile", ".ci/run"] {
-        let text = fs::read_to_string(root().join(file)).expect(file).to_lowercase();
+    let included = fs::read_dir(root().join("scripts/make")).expect("the Makefile's parts");
+    let mut files = Vec::from_iter(included.map(|entry| entry.expect("readable").path()));
+    files.extend([".config/nextest.toml", "Makefile", ".ci/run"].map(|file| root().join(file)));
+    for file in files {
+        let text = fs::read_to_string(&file).expect("readable").to_lowercase();
         let mut lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
-        assert_eq!(lines.find(|line| line.contains("retries")), None, "{file} retries tests");
+        assert_eq!(lines.find(|line| line.contains("retries")), None, "{} retries tests", file.display());
     }
 }
 

@@ -1,0 +1,41 @@
+# The stages of `make test`.
+
+DOCTESTS := okno-settings okno-domain
+# End-to-end tests mostly wait, so more of them run than the host has cores (.config/nextest.toml). They run at the
+# priority of a node's background threads, which other tests would otherwise starve.
+CLUSTERS ?= $(shell echo $$((3 * $$(nproc))))
+E2E := nice -n 10 $(NEXTEST) nextest run --test-threads $(CLUSTERS)
+STAGE := bash scripts/stage.sh
+# Drills that continuous integration runs: none needs root.
+DRILLS_CI := leader-lost kill-all leader-paused
+
+e2e test-e2e test-limits chromium firefox: export OKNO_AXE := $(AXE)
+e2e test-e2e test-limits: export OKNO_FAULTY_BIN := $(BIN)/okno-faulty
+
+# nextest gets a list of binaries, because it would otherwise wait for cargo's lock.
+test-programs: setup-test $(NEXTEST) $(AXE)
+	$(COMPILE) build $(WORKSPACE) --bins $(TEST_FEATURES) --test e2e
+	$(NEXTEST) nextest list $(WORKSPACE) --test e2e --list-type binaries-only --message-format json >$(CARGO_TARGET_DIR)/e2e.json
+
+test-binaries: setup-test
+	$(UNOPTIMISED_TESTS) $(COMPILE) test $(WORKSPACE) --lib --test '*' --no-run --quiet
+
+test-e2e: test-programs ## a stage of `test`: the end-to-end tests without limits on time or memory
+	$(E2E) --binaries-metadata $(CARGO_TARGET_DIR)/e2e.json -E 'not group(limits)'
+
+test-limits: test-programs ## a stage of `test`: the end-to-end tests with such limits, for an idle host
+	$(E2E) --binaries-metadata $(CARGO_TARGET_DIR)/e2e.json -E 'group(limits)'
+
+test-crates: test-binaries $(NEXTEST) ## a stage of `test`: the unit and integration tests of all crates
+	$(NEXTEST) nextest run $(WORKSPACE) --lib --test '*' -E 'not binary(=e2e)'
+
+test-doc: setup ## a stage of `test`: doctests
+	cargo test $(call only,$(DOCTESTS)) --doc
+
+test-simulator: build ## a stage of `test`: 1,000 simulator seeds from SEED on
+	$(BIN)/okno-chaos sim --from $(SEED) --seeds 1000
+
+test-drills: setup-test build ## a stage of `test`: three drills, for an idle host
+	$(BIN)/okno-chaos drill --seed $(SEED) $(DRILLS_CI)
+
+.PHONY: test-programs test-binaries test-e2e test-limits test-crates test-doc test-simulator test-drills
