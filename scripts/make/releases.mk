@@ -3,8 +3,12 @@
 record: build $(BUF) ## record a release's contract, data and responses, on its commit: make record NAME=<short hash>
 	BUF=$(BUF) BIN=$(BIN) sh scripts/record-release.sh $(NAME)
 
+release-programs: ## build a release's programs from its commit into the cache, and print their folder: make release-programs RELEASE=<commit>
+	@test -n "$(RELEASE)" || { echo "make release-programs RELEASE=<a commit from CHANGELOG.md>" >&2; exit 2; }
+	@sh scripts/build-release.sh "$(CACHE)/releases" "$(RELEASE)"
+
 check-released: build ## open clusters that earlier releases wrote: make check-released RELEASES=<folder of .tar.zst files>
 	@sh scripts/setup.sh extended
 	sh scripts/check-released.sh $(BIN) "$(RELEASES)"
 
-.PHONY: record check-released
+.PHONY: record release-programs check-released
