@@ -104,7 +104,7 @@ impl Clock {
         self.set(self.offset_ms() + by_ms);
     }
 
-    /// Advances this process's [own](Self::own) clock. The dates of later files and the ends of timed waits follow it.
+    /// Advances this process's [own](Self::own) clock. The dates of later files follow it.
     pub fn advance_own(seconds: i64) {
         let clock = Self::own().expect("this process was started with a clock of its own");
         let (count, offset_ms) = (clock.number_at(24).unsigned_abs(), clock.offset_ms());
@@ -170,5 +170,31 @@ mod tests {
         assert!(clock.readings() > 0);
         clock.set(0);
         assert!(shown() >= right);
+    }
+
+    #[test]
+    fn a_timed_wait_follows_a_clock_that_is_behind() {
+        const WAIT: &str = "#include <pthread.h>
+            pthread_cond_t never = PTHREAD_COND_INITIALIZER;
+            pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+            int main(void) {
+                struct timespec until;
+                clock_gettime(CLOCK_REALTIME, &until);
+                until.tv_sec += 1;
+                pthread_mutex_lock(&lock);
+                while (pthread_cond_timedwait(&never, &lock, &until) == 0) {}
+            }";
+        let folder = tempfile::tempdir().expect("a folder");
+        let (source, program) = (folder.path().join("wait.c"), folder.path().join("wait"));
+        std::fs::write(&source, WAIT).expect("written");
+        crate::tools::run(
+            "cc",
+            [source.as_os_str(), "-pthread".as_ref(), "-o".as_ref(), program.as_os_str()],
+        );
+        let clock = Library::build(folder.path()).clock(1);
+        clock.set(-3_600_500);
+        let began = std::time::Instant::now();
+        let status = std::process::Command::new(program).envs(clock.environment()).status().expect("it runs");
+        assert!(status.success() && began.elapsed().as_millis() >= 990, "{:?}", began.elapsed());
     }
 }

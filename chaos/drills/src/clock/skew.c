@@ -1,7 +1,7 @@
 /* Preloaded into a node: its wall clock is off by what a mapped file says, in nanoseconds, at this very moment.
  * The monotonic clocks are left alone, and the uptime has its own offset. Without the file, or with one that cannot be mapped, nothing is changed.
  *
- * SKEW_BASE_SECONDS moves a whole test to another date. That is no fault, so timed waits and the file times that Rust sees move too. */
+ * SKEW_BASE_SECONDS moves a whole test to another date. That is no fault, so the file times that Rust sees move too. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -87,7 +87,11 @@ int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, co
     struct timespec real = *until;
     if (real_timedwait == NULL) begin();
     /* A condition does not reveal its clock. Smaller deadlines are monotonic, and larger ones mean "never". */
-    if (real.tv_sec > 1000000000 && real.tv_sec < 9000000000) real.tv_sec -= base_seconds + passed_at(UINT32_MAX, 0);
+    if (real.tv_sec > 1000000000 && real.tv_sec < 9000000000) {
+        /* The kernel waits by the real clock. If ours is behind it, the wait would end at once, and RocksDB's timer would spin. */
+        int64_t ns = (real.tv_sec - base_seconds) * 1000000000 + real.tv_nsec - (skew != NULL ? skew->offset_ns : 0);
+        real = (struct timespec){ns / 1000000000, ns % 1000000000};
+    }
     return real_timedwait(condition, mutex, &real);
 }
 
