@@ -29,22 +29,21 @@ fn encoded(value: &impl serde::Serialize) -> usize {
     usize::try_from(options.serialized_size(value).expect("small")).expect("small")
 }
 
-/// Returns the size of a decision's commit (events, reply, root and changed parts) and the resulting queue.
+/// Applies a decision, and returns the size of its commit: the events, the reply, the root and the changed parts.
 /// Bytes shared between events and parts are counted twice.
-fn bytes(before: &Queue, decision: &Decision<Queue>, meta: &EventMeta) -> (usize, Queue) {
-    let mut after = before.clone();
+fn commit(queue: &mut Queue, decision: &Decision<Queue>, meta: &EventMeta) -> usize {
     let mut parts = std::collections::BTreeSet::new();
     let mut bytes = FRAME_BYTES + encoded(&decision.reply);
     for event in &decision.events {
-        after.evolve(event, meta);
+        queue.evolve(event, meta);
         parts.extend(Queue::touched(event));
         bytes += encoded(event);
     }
-    bytes += encoded(&after.root());
+    bytes += encoded(&queue.root());
     for name in &parts {
-        bytes += name.len() + after.part(name).map_or(0, |part| encoded(&part));
+        bytes += name.len() + queue.part(name).map_or(0, |part| encoded(&part));
     }
-    (bytes, after)
+    bytes
 }
 
 fn ticket(n: u64, at_ms: i64) -> Ticket {
@@ -98,16 +97,13 @@ fn a_call_among_five_thousand_writes_little() {
         let Reply::Shown(called) = &call.reply else { panic!("a call answers with the ticket") };
         assert_eq!(called.sequence, u64::from(n) + 1);
         let called = called.ticket.clone();
-        let (size, after) = bytes(&queue, &call, &meta);
-        calls_max = calls_max.max(size);
-        let begin = decide(now_ms, &after, &Command::Begin { ticket: called.clone(), window: "1".into() });
-        let (_, after) = bytes(&after, &begin, &meta);
+        calls_max = calls_max.max(commit(&mut queue, &call, &meta));
+        let begin = decide(now_ms, &queue, &Command::Begin { ticket: called.clone(), window: "1".into() });
+        commit(&mut queue, &begin, &meta);
         now_ms += i64::from(n % 50) * 2_000;
         let outcome = VisitOutcome::Served;
-        let end = decide(now_ms, &after, &Command::Finish { ticket: called, window: "1".into(), outcome });
-        let (size, after) = bytes(&after, &end, &meta);
-        ends_max = ends_max.max(size);
-        queue = after;
+        let end = decide(now_ms, &queue, &Command::Finish { ticket: called, window: "1".into(), outcome });
+        ends_max = ends_max.max(commit(&mut queue, &end, &meta));
     }
     assert!(calls_max <= CALL_BYTES_MAX, "a call writes {calls_max} bytes");
     assert!(ends_max <= FINISH_BYTES_MAX, "the end of a visit writes {ends_max} bytes");

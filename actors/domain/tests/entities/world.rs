@@ -9,11 +9,13 @@
 //! - Retrying a decision gives the same decision.
 
 mod offline;
+mod stored;
 mod time;
 
 pub use time::{local, moment};
 
 pub use offline::Partition;
+pub use stored::Stored;
 
 use okno_domain::{
     account::Account,
@@ -23,7 +25,7 @@ use okno_domain::{
     directory::{self, Directory},
     draft::Draft,
     entity::{
-        Context, Decision, Entity, EntityRef, EventMeta, Fence, Input, Kind, Origin, Principal, Refusal, Row,
+        Context, Decision, Entity, EntityRef, EventMeta, Fence, Input, Kind, Origin, Principal, Refusal,
         Send, TimerChange,
     },
     exchange::BodyRef,
@@ -34,7 +36,7 @@ use okno_domain::{
 };
 use std::{
     any::Any,
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeMap, VecDeque},
 };
 use uuid::Uuid;
 
@@ -42,103 +44,6 @@ use uuid::Uuid;
 pub const OFFSET_MINUTES: i32 = 420;
 /// The maximum number of deliveries that one command may cause. More indicates a loop.
 const DELIVERIES_MAX: usize = 10_000;
-
-/// An entity's state together with its encoded root and parts.
-#[derive(Debug, Clone)]
-pub struct Stored<E: Entity> {
-    pub state: E,
-    root: Vec<u8>,
-    parts: BTreeMap<String, Vec<u8>>,
-    pub events: usize,
-}
-
-impl<E: Entity> Stored<E> {
-    pub fn new(id: &str) -> Self {
-        let state = E::empty(id);
-        Self { root: encode(&state.root()), state, parts: BTreeMap::new(), events: 0 }
-    }
-
-    /// Stores an entity with these parts, as if an older binary had written it.
-    fn found(state: E, parts: impl Iterator<Item = String>) -> Self {
-        let part = |name: String| state.part(&name).map(|part| (name, encode(&part)));
-        Self { root: encode(&state.root()), parts: parts.filter_map(part).collect(), state, events: 0 }
-    }
-
-    /// Folds and stores a decision's events, and checks the invariants.
-    fn commit(&mut self, id: &str, events: &[E::Event], meta: &EventMeta) {
-        let before_rows = self.rows();
-        let mut touched = Vec::new();
-        let mut encoded = Vec::new();
-        for event in events {
-            let bytes = encode(event);
-            let again: E::Event = decode(&bytes);
-            assert_eq!(&again, event, "an event changes in the journal");
-            self.state.evolve(&again, meta);
-            self.events += 1;
-            touched.extend(E::touched(event));
-            encoded.push(bytes);
-        }
-        if !events.is_empty() {
-            self.root = encode(&self.state.root());
-        }
-        for name in &touched {
-            match self.state.part(name) {
-                Some(part) => self.parts.insert(name.clone(), encode(&part)),
-                None => self.parts.remove(name),
-            };
-            let shared =
-                name.starts_with("document:") || (name.starts_with("ticket:") && E::KIND == Kind::Queue);
-            // A redrive does not use the first event variant, so its message is stored twice.
-            let moved = encoded.iter().any(|event| event.starts_with(&[0; 4]));
-            let shared = shared || (name.starts_with("message:") && moved);
-            let erases = |event: &E::Event| {
-                matches!((event as &dyn Any).downcast_ref(), Some(queue::Event::NotesErased(_)))
-            };
-            if let Some(bytes) = self.parts.get(name).filter(|_| shared && !events.iter().any(erases)) {
-                let stands =
-                    encoded.iter().any(|event| event.windows(bytes.len()).any(|window| window == bytes));
-                assert!(stands, "the bytes of {name} stand in no event");
-            }
-        }
-        let parts = self.parts.iter().map(|(name, bytes)| (name.clone(), decode(bytes))).collect();
-        let loaded = E::load(id, decode(&self.root), parts);
-        assert_eq!(loaded, self.state, "loaded from rows is not what was folded");
-        for (name, bytes) in &self.parts {
-            let part = self.state.part(name).map(|part| encode(&part));
-            assert_eq!(part.as_ref(), Some(bytes), "{name} changed, and no event named it");
-        }
-        let mut distinct = BTreeSet::new();
-        for (part, rows) in self.rows() {
-            // Only cases are indexed by values that their parts may have in common.
-            let twice = rows.iter().find(|row| E::KIND == Kind::Case && !distinct.insert((*row).clone()));
-            assert_eq!(twice, None, "{part:?} has a row of another part");
-            let most = if part.as_ref().is_some_and(|name| name.starts_with("applicant:")) { 51 } else { 9 };
-            assert!(rows.len() <= most, "{part:?} has more rows than it may");
-            let named = part.as_ref().is_none_or(|name| touched.contains(name));
-            let same = before_rows.get(&part).map_or(&[][..], Vec::as_slice) == rows;
-            assert!(named || same, "the rows of {part:?} changed, and no event named it");
-        }
-    }
-
-    pub fn rows(&self) -> BTreeMap<Option<String>, Vec<Row>> {
-        let parts = self.parts.keys().map(|name| (Some(name.clone()), self.state.rows(Some(name))));
-        parts.chain([(None, self.state.rows(None))]).collect()
-    }
-
-    /// Loads the entity from the parts in these name ranges. Also returns the parts' names.
-    pub fn subset(&self, id: &str, ranges: &[(String, String)]) -> (E, Vec<String>) {
-        let within = |name: &String| ranges.iter().any(|(from, to)| from <= name && name < to);
-        let parts: Vec<_> = self.parts.iter().filter(|(name, _)| within(name)).collect();
-        let names = parts.iter().map(|(name, _)| (*name).clone()).collect();
-        let parts = parts.into_iter().map(|(name, bytes)| (name.clone(), decode(bytes))).collect();
-        (E::load(id, decode(&self.root), parts), names)
-    }
-
-    /// Returns the encoded size of the root, which is written with every commit.
-    pub fn root_bytes(&self) -> usize {
-        self.root.len()
-    }
-}
 
 fn encode(value: &impl serde::Serialize) -> Vec<u8> {
     bincode::serialize(value).expect("what the domain makes can be encoded")
@@ -177,8 +82,8 @@ pub struct World {
     timers: BTreeMap<(EntityRef, String), i64>,
     outbox: VecDeque<(EntityRef, Send)>,
     requests: u128,
-    /// The case ids, in the order in which the cases were opened.
-    opened: Vec<String>,
+    /// Each case's place in the order of opening, from 1.
+    places: BTreeMap<String, usize>,
     /// The transcript lines produced since they were last read.
     pub log: Vec<String>,
     /// All queue events, each with its time.
@@ -217,7 +122,7 @@ impl World {
             timers: BTreeMap::new(),
             outbox: VecDeque::new(),
             requests: 0,
-            opened: Vec::new(),
+            places: BTreeMap::new(),
             log: Vec::new(),
             queue_events: Vec::new(),
             journal: None,
@@ -425,9 +330,9 @@ impl World {
     /// Advances the clock, firing each timer at its due time.
     pub fn advance_to(&mut self, at_ms: i64) {
         loop {
-            let next =
-                self.timers.iter().map(|((entity, name), due)| (*due, entity.clone(), name.clone())).min();
-            let Some((due, entity, name)) = next.filter(|(due, _, _)| *due <= at_ms) else { break };
+            let next = self.timers.iter().map(|(timer, due)| (*due, timer)).min();
+            let Some((due, timer)) = next.filter(|(due, _)| *due <= at_ms) else { break };
+            let (entity, name) = timer.clone();
             self.now_ms = self.now_ms.max(due);
             self.timers.remove(&(entity.clone(), name.clone()));
             self.log.push(format!("fires {} {name}", self.show(&entity)));
@@ -565,8 +470,9 @@ impl World {
         let meta = EventMeta { time_ms: self.now_ms, origin: self.origin.clone() };
         let sets = decision.timers.iter().any(|change| matches!(change, TimerChange::Set { .. }));
         assert!(!sets || !decision.events.is_empty(), "a timer is set without an event");
-        if entity.kind == Kind::Case && !self.opened.contains(&entity.id) {
-            self.opened.push(entity.id.clone());
+        if entity.kind == Kind::Case {
+            let next = self.places.len() + 1;
+            self.places.entry(entity.id.clone()).or_insert(next);
         }
         let name = self.show(entity);
         for change in decision.timers {
@@ -623,8 +529,7 @@ impl World {
     pub fn show(&self, entity: &EntityRef) -> String {
         match entity.kind {
             Kind::Case => {
-                let place = self.opened.iter().position(|id| *id == entity.id);
-                place.map_or_else(|| "case?".into(), |place| format!("case{}", place + 1))
+                self.places.get(&entity.id).map_or_else(|| "case?".into(), |place| format!("case{place}"))
             }
             _ => entity.to_string(),
         }
