@@ -123,7 +123,7 @@ pub fn okno_of(other: Option<&Path>, arguments: &[&str]) -> Output {
     bare(&path).args(arguments).stdin(Stdio::null()).output().expect("okno can be started")
 }
 
-/// Takes the host-wide cluster lock, for running nodes outside a [`Cluster`], such as those of `okno dev`.
+/// Takes the host-wide cluster lock, which waits until no other cluster runs.
 pub fn exclusive_lock() -> super::slots::Reservation {
     super::slots::reserve_all()
 }

@@ -3,14 +3,15 @@
 
 use okno_e2e::{
     browser::Browser,
-    cluster::{bare, binary, exclusive_lock, okno},
+    cluster::{bare, binary, okno},
+    slots::reserve_common_ports,
 };
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 #[test]
 fn the_demo_succeeds_and_leaves_nothing_behind() {
-    let _alone = exclusive_lock();
+    let _ports = reserve_common_ports();
     let directory = tempfile::tempdir().unwrap();
     let dir = directory.path().join("cluster");
     let output =
@@ -66,7 +67,7 @@ fn the_demo_succeeds_and_leaves_nothing_behind() {
 /// language follows the locale.
 #[test]
 fn the_demo_succeeds_on_any_date_and_without_the_gost_engine() {
-    let _alone = exclusive_lock();
+    let _ports = reserve_common_ports();
     for moment in ["2027-01-03T03:00:00+07:00", "2029-12-31T23:59:53+07:00"] {
         let directory = tempfile::tempdir().unwrap();
         let clock = okno_drills::clock::Library::build(directory.path()).clock(1);
@@ -88,7 +89,7 @@ fn the_demo_succeeds_on_any_date_and_without_the_gost_engine() {
 
 #[test]
 fn a_dev_cluster_serves_calls_stops_on_ctrl_c_and_restarts() {
-    let _alone = exclusive_lock();
+    let _ports = reserve_common_ports();
     let directory = tempfile::tempdir().unwrap();
     let dir = directory.path().join("cluster");
     let log = directory.path().join("out.txt");
@@ -173,7 +174,7 @@ fn a_dev_cluster_serves_calls_stops_on_ctrl_c_and_restarts() {
 
 #[test]
 fn a_demo_at_night_expects_a_short_wait_and_refuses_a_second_start() {
-    let _alone = exclusive_lock();
+    let _ports = reserve_common_ports();
     let directory = tempfile::tempdir().unwrap();
     let (dir, log) = (directory.path().join("cluster"), directory.path().join("out.txt"));
     let clock = okno_drills::clock::Library::build(directory.path()).clock(1);
@@ -277,7 +278,7 @@ fn check_living_office(oknoctl: &dyn Fn(&[&str]) -> serde_json::Value) {
 
 #[test]
 fn a_killed_dev_takes_its_nodes_with_it() {
-    let _alone = exclusive_lock();
+    let _ports = reserve_common_ports();
     let directory = tempfile::tempdir().unwrap();
     let dir = directory.path().join("cluster");
     let mut dev = bare(&binary())
