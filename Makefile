@@ -13,36 +13,22 @@ run: setup ## start three nodes on loopback, run a demo that kills the leader, a
 build: setup ## build every program in the development profile
 	$(COMPILE) build $(WORKSPACE) --bins $(TEST_FEATURES)
 
+# This is for the last edit, so a property gets only its first cases. `make test` runs all, as does a test that ONLY names.
 check: setup-test $(NEXTEST) ## unit, domain and repository tests; make check CRATE=<such as web> ONLY=<part of a test's name>
-	$(UNOPTIMISED_TESTS) $(NEXTEST) nextest run $(ONLY) $(if $(CRATE),$(call only,$(addprefix okno-,$(CRATE:okno-%=%))) --tests,\
+	$(UNOPTIMISED_TESTS) $(if $(ONLY),,PROPTEST_CASES=16) $(NEXTEST) nextest run $(ONLY) $(if $(CRATE),$(call only,$(addprefix okno-,$(CRATE:okno-%=%))) --tests,\
 		$(WORKSPACE) --lib --test integration -E 'not binary_id(=okno-sim::integration)')
 
 e2e: setup-test build $(NEXTEST) $(AXE) ## end-to-end tests; make e2e AREA=<folder in tests/e2e/tests> ONLY=<part of a name>
 	$(E2E) $(WORKSPACE) --test e2e $(if $(AREA),-E 'test(/^$(AREA)::/)') $(ONLY)
 
-# End-to-end tests sometimes leave the processors idle, so the other tests are compiled beside them at the lowest priority, as
-# is the target BESIDE. Both end before the stages that measure. A failed stage does not stop the others.
-test: ## all tests, 1,000 simulator seeds and three drills; SEED=<number> replaces the commit's seed
-	@echo "test: SEED=$(SEED)"
-	@$(STAGE) programs $(MAKE) --no-print-directory test-programs
-	@failed=; make="$(MAKE) --no-print-directory -o setup -o setup-test -o build -o test-programs SEED=$(SEED)"; \
-	stages() { for name; do $(STAGE) $$name $$make $$name || failed="$$failed $$name"; done; }; \
-	$(if $(BESIDE),chrt --idle 0 $(STAGE) $(BESIDE) $$make -k $(BESIDE) >$(CARGO_TARGET_DIR)/beside.log 2>&1 & beside=$$!;) \
-	chrt --idle 0 $(STAGE) test-binaries $$make test-binaries & \
-	stages test-e2e; \
-	wait $$!; \
-	stages test-crates test-doc test-simulator; \
-	$(if $(BESIDE),wait $$beside || failed="$$failed $(BESIDE)"; cat $(CARGO_TARGET_DIR)/beside.log;) \
-	stages test-limits test-drills; \
-	[ -z "$$failed" ] || { echo "test: to repeat the failed stages: make -k$$failed SEED=$(SEED)" >&2; exit 1; }
+test: ## all tests, 1,000 simulator seeds and three drills; SEED=<number> replaces the commit's seed, and BESIDE=lint adds the linters
+	@MAKE="$(MAKE)" bash scripts/run-stages.sh $(SEED) $(BESIDE)
 
 fmt: ## format the sources
 	cargo fmt --all
 
-# Clippy has its own target folder, so that it neither waits for a build nor makes one wait. It checks all stubs.
-lint: setup deny unused python browsers contracts links packaging ## formatting, clippy, licences, unused dependencies, Python files, browser compatibility, wire contracts, links and packaging
+lint: clippy deny unused python browsers contracts links packaging ## formatting, clippy, licences, unused dependencies, Python files, browser compatibility, wire contracts, links and packaging
 	cargo fmt --all --check
-	$(COMPILE) clippy --locked --workspace $(FAULTS) --features okno-frozen/stubs --target-dir $(CARGO_TARGET_DIR)/lint --all-targets -- -D warnings
 
 docs: $(BUF) ## regenerate the API reference from the comments in proto/okno/v1
 	$(BUF) build proto -o '-#format=json' | python3 scripts/api-reference.py

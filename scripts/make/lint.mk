@@ -1,10 +1,24 @@
 # The parts of `make lint`.
 
+ALL_STUBS := $(FAULTS) --features okno-frozen/stubs
 # Python files that are older than the Python linters. Every other one is checked; tests are not type-checked.
 PYTHON_UNCHECKED := scripts/bench.py scripts/figures.py scripts/queue-statistics.py tests/e2e/third_party.py \
 	proto/examples/board.py proto/examples/open_cases.py proto/examples/upload.py
 PYTHON_FILES = $(filter-out $(PYTHON_UNCHECKED),$(wildcard $(shell git ls-files --cached --others --exclude-standard '*.py')))
 PYTHON_TYPED = $(foreach file,$(PYTHON_FILES),$(if $(findstring /tests/,/$(file))$(findstring /test_,/$(file)),,$(file)))
+
+ifeq ($(BESIDE),lint)
+# `make test BESIDE=lint` compiles nearly everything anyway, so clippy is its compiler, and a warning fails the build. What is left are
+# the examples, and the frozen client with all stubs.
+export RUSTC_WORKSPACE_WRAPPER := $(CURDIR)/scripts/rustc-with-clippy.sh
+clippy: test-programs test-binaries
+	$(COMPILE) build $(WORKSPACE) --examples
+	$(COMPILE) build --locked --workspace $(ALL_STUBS) --bin frozen-client $(TEST_FEATURES)
+else
+# Clippy has its own target folder, so that it neither waits for a build nor makes one wait.
+clippy: setup
+	$(COMPILE) clippy --locked --workspace $(ALL_STUBS) --target-dir $(CARGO_TARGET_DIR)/lint --all-targets -- -D warnings
+endif
 
 unused: $(MACHETE) ## find unused dependencies
 	$(MACHETE)
@@ -40,4 +54,4 @@ packaging: setup ## test the packaging scripts and the description of the packag
 	@sh scripts/setup.sh python
 	python3 -B -m unittest discover -q -s scripts -p test_package.py
 
-.PHONY: unused python browsers deny contracts links packaging
+.PHONY: clippy unused python browsers deny contracts links packaging
