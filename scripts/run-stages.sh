@@ -6,33 +6,42 @@
 set -u
 
 seed=$1
-extra=${2:-}
-failed=$(mktemp)
-output=$(mktemp)
-trap 'rm -f "$failed" "$output"' EXIT
+idle_stages=(test-binaries test-doc test-simulator ${2:+"$2"})
+idle_log=$CARGO_TARGET_DIR/beside.log
 make=("$MAKE" --no-print-directory "SEED=$seed")
+# Failures stay in variables and exit codes, because a full disk would lose a file of them.
+failed=()
 
 stages() {
     for name; do
-        bash scripts/stage.sh "$name" "${make[@]}" "$name" || echo "$name" >>"$failed"
+        bash scripts/stage.sh "$name" "${make[@]}" "$name" || failed+=("$name")
     done
 }
 
 echo "test: SEED=$seed"
 bash scripts/stage.sh programs "${make[@]}" test-programs || exit
 make+=(-k -o setup -o setup-test -o build -o test-programs)
+
+# These stages get a process group of their own, so that they can be ended together.
+set -m
 (
     chrt --idle --pid 0 "$BASHPID"
-    stages test-binaries test-doc test-simulator ${extra:+"$extra"}
-) >"$output" 2>&1 &
+    stages "${idle_stages[@]}"
+    [ ${#failed[@]} = 0 ]
+) </dev/null >"$idle_log" 2>&1 &
+idle=$!
+set +m
+trap 'kill -- -"$idle" 2>/dev/null; exit 130' INT TERM HUP
+
 stages test-limits test-e2e
-wait
-cat "$output"
+wait "$idle" || failed+=("${idle_stages[@]}")
+trap 'exit 130' INT TERM HUP
+cat "$idle_log"
 stages test-crates
 # The drills measure the downtime on a real disk, which a compiler's writes would slow.
 stages test-drills
 
-if [ -s "$failed" ]; then
-    echo "test: to repeat the failed stages: make -k $(paste -sd ' ' "$failed") SEED=$seed" >&2
+if [ ${#failed[@]} != 0 ]; then
+    echo "test: to repeat the failed stages, and those that shared their time: make -k ${failed[*]} SEED=$seed" >&2
     exit 1
 fi
