@@ -22,7 +22,7 @@ e2e: setup-test build $(NEXTEST) $(AXE) ## end-to-end tests; make e2e AREA=<fold
 	$(E2E) $(WORKSPACE) --test e2e $(if $(AREA),-E 'test(/^$(AREA)::/)') $(ONLY)
 
 test: ## all tests, 1,000 simulator seeds and three drills; SEED=<number> replaces the commit's seed, and BESIDE=lint adds the linters
-	@MAKE="$(MAKE)" bash scripts/run-stages.sh $(SEED) $(BESIDE)
+	@MAKE="$(MAKE)" bash scripts/run-stages.sh "$(SEED)" $(BESIDE)
 
 fmt: ## format the sources
 	cargo fmt --all

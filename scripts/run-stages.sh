@@ -31,17 +31,17 @@ set -m
 ) </dev/null >"$idle_log" 2>&1 &
 idle=$!
 set +m
-trap 'kill -- -"$idle" 2>/dev/null; exit 130' INT TERM HUP
+trap 'kill -- -"$idle" 2>/dev/null; exit 130' INT QUIT TERM HUP
 
 stages test-limits test-e2e
 wait "$idle" || failed+=("${idle_stages[@]}")
-trap 'exit 130' INT TERM HUP
+trap 'exit 130' INT QUIT TERM HUP
 cat "$idle_log"
 stages test-crates
 # The drills measure the downtime on a real disk, which a compiler's writes would slow.
 stages test-drills
 
 if [ ${#failed[@]} != 0 ]; then
-    echo "test: to repeat the failed stages, and those that shared their time: make -k ${failed[*]} SEED=$seed" >&2
+    echo "test: to repeat the failed stages, and those that shared their time: make -k ${failed[*]} SEED=$seed${2:+ BESIDE=$2}" >&2
     exit 1
 fi

@@ -2,6 +2,7 @@
 # cargo-nextest runs each test through this script (.config/nextest.toml). It sets a test's clock and temporary folder, and
 # prints the command that repeats a failed test. If TEST_TIMES names a file, each test's time is appended to it.
 set -eu
+shopt -s inherit_errexit
 
 here=${0%/*}
 target=${1%/*/deps/*}

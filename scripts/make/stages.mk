@@ -19,7 +19,7 @@ test-programs: setup-test $(NEXTEST) $(AXE)
 	$(COMPILE) build $(WORKSPACE) --bins $(TEST_FEATURES) --test e2e
 	$(NEXTEST) nextest list $(WORKSPACE) --test e2e $(AS_LIST) >$(CARGO_TARGET_DIR)/e2e.json
 
-test-binaries: setup-test
+test-binaries: setup-test $(NEXTEST)
 	$(UNOPTIMISED_TESTS) $(COMPILE) test $(WORKSPACE) --lib --test '*' --no-run --quiet
 	$(NEXTEST) nextest list $(WORKSPACE) --lib --test '*' $(AS_LIST) >$(CARGO_TARGET_DIR)/crates.json
 
@@ -30,7 +30,7 @@ test-limits: test-programs ## a stage of `test`: the end-to-end tests with such 
 	$(E2E) --binaries-metadata $(CARGO_TARGET_DIR)/e2e.json -E 'group(limits)'
 
 # Some of these tests wait for timers, so one more runs than the host has cores.
-test-crates: test-binaries $(NEXTEST) ## a stage of `test`: the unit and integration tests of all crates
+test-crates: test-binaries ## a stage of `test`: the unit and integration tests of all crates
 	$(NEXTEST) nextest run --test-threads $$(($$(nproc) + 1)) --binaries-metadata $(CARGO_TARGET_DIR)/crates.json -E 'not binary(=e2e)'
 
 test-doc: setup ## a stage of `test`: doctests
