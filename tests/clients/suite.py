@@ -14,7 +14,9 @@ import threading
 import time
 import traceback
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
+import grpc
 import okno
 from grpc import StatusCode
 from okno import v1
@@ -67,6 +69,20 @@ def raised(kind, action, *arguments):
     except kind as error:
         return error
     raise AssertionError("it has succeeded")
+
+
+def client_with(rig, earlier, context, **arguments):
+    """Returns a client with the named behaviours of version 0.3.0."""
+
+    class Portal(okno.Client):
+        pass
+
+    Portal.earlier = okno.Earlier[earlier]
+    return rig.enter_context(Portal.from_context(context, **arguments))
+
+
+def presented_certificate(_, context):
+    yield v1.GetCaseResponse(case=v1.Case(office=context.auth_context()["x509_pem_cert"][0].strip()))
 
 
 def stay_silent(context):
@@ -176,10 +192,7 @@ def the_shipped_balancer_serves_only_its_own_client(rig):
 
 @both
 def a_renewed_certificate_is_used_once_it_is_whole(rig):
-    def get(_, context):
-        yield v1.GetCaseResponse(case=v1.Case(office=context.auth_context()["x509_pem_cert"][0].strip()))
-
-    link = rig.link(rig.mock(GetCase=get))
+    link = rig.link(rig.mock(GetCase=presented_certificate))
     files = {name: shutil.copy(path, rig.folder) for name, path in rig.pair(PORTAL).items()}
     client = rig.client(link.address, **files)
 
@@ -419,6 +432,144 @@ def a_proxy_that_refuses_is_not_applied_and_can_be_turned_off(rig):
         assert raised(okno.NotApplied, client.call, application()).reason == "UNREACHABLE"
     with okno.Client.from_context(rig.context(), options=[*proxy, ("grpc.enable_http_proxy", 0)]) as client:
         assert client.call(SOME_SERVICES).services
+
+
+@python_only
+def a_subclass_with_the_constructor_of_0_3_0_reads_any_context(rig):
+    class Portal(okno.Client):
+        def __init__(self, endpoints, ca, cert, key, language="ru", patience=30):
+            super().__init__(endpoints, ca, cert, key, language, patience)
+            self.channel = rig.enter_context(grpc.secure_channel(endpoints[0], grpc.ssl_channel_credentials(ca, key, cert)))
+
+    for keys in {"cluster": "dev"}, {"workstation": "ws-7"}, {}:
+        client = Portal.from_context(rig.context(**keys))
+        rig.callback(client.close)
+        grpc.channel_ready_future(client.channel).result(PATIENCE)
+        assert client.call(SOME_SERVICES).services
+
+
+@python_only
+def a_subclass_of_0_4_0_gets_paths_keywords_and_renewed_certificates(rig):
+    class Open(okno.Client):
+        def __init__(self, *arguments, **more):
+            super().__init__(*arguments, **more)
+            self.given = Path(arguments[2]), more
+
+    class Plain(okno.Client):
+        def __init__(self, endpoints, ca, cert, key, language, patience):
+            super().__init__(endpoints, ca, cert, key, language, patience)
+            self.name = cert.name
+
+    with Open.from_context(rig.context(cluster="dev", workstation="ws-7"), fresh_ids=True) as client:
+        assert client.given == (rig.pair(PORTAL)["cert"], {"cluster": "dev", "workstation": "ws-7", "fresh_ids": True})
+    files = {name: shutil.copy(path, rig.folder) for name, path in rig.pair(PORTAL).items()}
+    with Plain.from_context(rig.context([rig.mock(GetCase=presented_certificate)], **files)) as client:
+        assert client.name == f"{PORTAL}.pem"
+        for name, path in rig.pair(CLERK).items():
+            shutil.copy(path, files[name])
+        assert client.call(v1.GetCaseRequest()).case.office == rig.pair(CLERK)["cert"].read_text().strip()
+
+
+@python_only
+def the_constants_of_0_3_0_can_be_read_and_changed(rig):
+    # The constants belong to the whole process, so the program that changes them has its own.
+    program = """if True:
+        import sys, okno
+        from okno.client import ATTEMPT_SECONDS, OPTIONS, PAUSE_SECONDS, PIECE_BYTES, outcome, request_id
+        assert (ATTEMPT_SECONDS, PAUSE_SECONDS, PIECE_BYTES) == (5, 0.2, 65536)
+        assert dict(OPTIONS)["grpc.max_receive_message_length"] == 16 << 20
+        okno.client.ATTEMPT_SECONDS, okno.client.PAUSE_SECONDS, okno.client.PIECE_BYTES = 100, 1.5, 40
+        OPTIONS.append(("grpc.primary_user_agent", "portal-17"))
+        okno.Client.from_context(sys.argv[1], patience=120).upload("a.xml", bytes(100))
+    """
+    pieces, finishes = [], []
+
+    def piece(request, _):
+        pieces.append(len(request.data))
+        yield v1.UploadPieceResponse(received=sum(pieces), served_by=1)
+
+    def finish(_, context):
+        finishes.append((time.monotonic(), context.time_remaining(), dict(context.invocation_metadata())["user-agent"]))
+        if len(finishes) == 1:
+            abort(context, StatusCode.UNAVAILABLE, "NO_LEADER")
+        yield v1.FinishUploadResponse()
+
+    subprocess.run([sys.executable, "-c", program, rig.context([rig.mock(UploadPiece=piece, FinishUpload=finish)])], check=True)
+    (first, _, _), (second, seconds, agent) = finishes
+    assert [size for size in pieces if size] == [40, 40, 20]
+    assert second - first >= 1.5 and seconds > 200 and agent.startswith("portal-17"), finishes
+
+
+@python_only
+def a_closed_client_raises_value_error_also_for_a_retry(rig):
+    client, request = rig.direct(), application()
+    request.meta.request_id = okno.request_id()
+    client.close()
+    assert isinstance(raised(ValueError, client.call, request), okno.OutcomeUnknown)
+
+
+@python_only
+def earlier_ids_make_every_repetition_a_retry(rig):
+    client, request = client_with(rig, "IDS", rig.context(who=CLERK)), ticket()
+    assert len({client.call(request).ticket.number for _ in range(3)}) == 1
+    codes, seen = [StatusCode.UNAVAILABLE, StatusCode.FAILED_PRECONDITION, StatusCode.UNAVAILABLE], []
+
+    def submit(request, context):
+        seen.append(request.meta.request_id)
+        yield abort(context, codes[len(seen) - 1], "SOME_REASON")
+
+    context, request = rig.context([rig.mock(SubmitApplication=submit)]), application()
+    client = client_with(rig, "IDS", context, patience=0, timeouts=okno.Timeouts(attempt=60, ping=60))
+    for kind in okno.NotApplied, okno.Refused, okno.OutcomeUnknown:
+        raised(kind, client.call, request)
+    assert seen == [request.meta.request_id] * 3
+
+
+@python_only
+def earlier_outcomes_make_an_unreachable_cluster_unknown(rig):
+    client = client_with(rig, "OUTCOMES", rig.context([rig.nobody()]), patience=0)
+    for action, *arguments in (
+        (client.call, application()),
+        (client.call, SOME_SERVICES),
+        (client.upload, "a.xml", document(100)),
+        (client.download, FILE),
+        (next, client.watch_cases()),
+    ):
+        assert raised(okno.OutcomeUnknown, action, *arguments).reason == ""
+    client, began = client_with(rig, "OUTCOMES", rig.context(ca=rig.cluster / "ca/peers.pem"), patience=3), time.monotonic()
+    raised(okno.OutcomeUnknown, client.call, SOME_SERVICES)
+    assert time.monotonic() - began >= 3
+
+
+@python_only
+def earlier_watches_open_at_the_first_read_and_fail_with_their_client(rig):
+    client = client_with(rig, "WATCHES", rig.context())
+    watch = client.watch_cases()
+    before = client.call(application()).case_id
+    seen = [next(watch)]
+    after = client.call(application()).case_id
+    seen += until(watch, lambda one: one.changed.case_id == after)
+    assert before not in [one.changed.case_id for one in seen if one.changed.event.kind == "opened"]
+    client.close()
+    raised(ValueError, list, watch)
+
+
+@python_only
+def an_earlier_context_gives_only_endpoints_and_the_bytes_of_its_files(rig):
+    class Portal(okno.Client):
+        earlier = okno.Earlier.V0_3
+
+        def __init__(self, *arguments, **more):
+            super().__init__(*arguments, **more)
+            self.given = arguments, more
+
+    files = {name: shutil.copy(path, rig.folder) for name, path in rig.pair(PORTAL).items()}
+    node, contents = rig.mock(GetCase=presented_certificate), [path.read_bytes() for path in (rig.ca, *rig.pair(PORTAL).values())]
+    with Portal.from_context(rig.context([node], cluster="other", workstation="ws-7", **files)) as client:
+        assert client.given == (([node], *contents, "ru", 30), {})
+        for name, path in rig.pair(CLERK).items():
+            shutil.copy(path, files[name])
+        assert client.call(v1.GetCaseRequest()).case.office == rig.pair(PORTAL)["cert"].read_text().strip()
 
 
 def main(cluster, workstation, *parts):

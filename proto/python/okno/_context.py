@@ -3,6 +3,7 @@
 import base64
 import re
 from pathlib import Path
+from typing import Any, Self
 
 UNITS = {
     1e-9: "ns nsec nanos",
@@ -13,6 +14,23 @@ UNITS = {
     3600: "h hr hrs hour hours",
     86400: "d day days",
 }
+
+
+class FileBytes(bytes):
+    """A file's content that also has the attributes of its path, from which a client reads a renewed file."""
+
+    path = Path()
+
+    @classmethod
+    def read(cls, path: Path) -> Self:
+        content = cls(path.read_bytes())
+        content.path = path
+        return content
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        return getattr(self.path, name)
 
 
 def seconds(text: str) -> float:
@@ -27,7 +45,7 @@ def seconds(text: str) -> float:
 
 def pem(source: bytes | Path) -> bytes:
     """Returns a certificate or key as PEM, which is the only form that gRPC reads."""
-    content = source.read_bytes() if isinstance(source, Path) else source
+    content = source.read_bytes() if isinstance(source, Path | FileBytes) else source
     if not content or len(content) < 8 or content[0] != 0x30 or b"-----BEGIN" in content:
         return content
     body = content[2 + (content[1] & 0x7F if content[1] & 0x80 else 0) :]

@@ -5,6 +5,7 @@ from typing import Any, Generic, Self, TypeVar
 
 from okno import v1
 from okno._calls import METHODS  # type: ignore[import]
+from okno._earlier import Earlier
 from okno._transport import CLOSED, Call, Closed, Retries, Transport, copy
 from okno.outcomes import Error, NotApplied, OutcomeUnknown
 
@@ -25,6 +26,9 @@ class Stream(Generic[T]):
         self._node, self._position = 0, (0, 0)
         self._call: Call | None = None
         self._first: T | Error | None = None
+        self._is_earlier = Earlier.WATCHES in transport.earlier
+        if self._is_earlier:
+            return
         if transport.is_closed:
             self._first = Closed(*CLOSED)
             return
@@ -85,7 +89,7 @@ class Stream(Generic[T]):
                     return response
             except Error as failure:
                 self._call = None
-                if self._is_closed or (transport.is_closed and self._is_endless):
+                if self._is_closed or (transport.is_closed and self._is_endless and not self._is_earlier):
                     break
                 self._recover(failure)
             if self._is_file and time.monotonic() > give_up:

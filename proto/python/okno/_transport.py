@@ -3,7 +3,7 @@
 import re
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -15,6 +15,7 @@ import grpc  # type: ignore[import]
 from okno import v1
 from okno._calls import METHODS  # type: ignore[import]
 from okno._context import cluster_of, pem
+from okno._earlier import Earlier
 from okno.outcomes import (
     UNREACHABLE,
     Error,
@@ -24,7 +25,6 @@ from okno.outcomes import (
     outcome,
 )
 
-PAUSE_SECONDS = 0.2
 # A request gets the time that it needs on the slowest supported link, which has 128 kbit/s.
 SLOWEST_BYTES_PER_SECOND = 16_000
 # A ping would wait too long behind a larger request.
@@ -53,6 +53,10 @@ class Closed(NotApplied, ValueError):
     """The client has been closed. Programs may catch this as the `ValueError` of a closed gRPC channel."""
 
 
+class ClosedOnRetry(OutcomeUnknown, ValueError):
+    """The client has been closed, and an earlier attempt of the request may still take effect."""
+
+
 class Transport:
     """The channels of a client, which are opened on first use."""
 
@@ -65,8 +69,11 @@ class Transport:
         patience: float,
         timeouts: Timeouts,
         options: Sequence[tuple[str, Any]],
+        earlier: Earlier,
+        pause: Callable[[], None],
     ) -> None:
         self.endpoints, self.patience, self.timeouts = list(endpoints), patience, timeouts
+        self.earlier, self.pause = earlier, pause
         # A node that reports work on a file gets this long: ten minutes by default.
         self.work_seconds = 20 * max(patience, 1)
         self.node, self.metadata, self.is_closed = 0, {"accept-language": language}, False
@@ -220,13 +227,15 @@ class Retries:
             raise failure from None
         if node is not None:
             self._transport.node = (node + 1) % len(self._transport.endpoints)
+        if failure.reason == UNREACHABLE and Earlier.OUTCOMES in self._transport.earlier:
+            failure = OutcomeUnknown(str(failure).replace(UNREACHABLE, "UNAVAILABLE", 1))
         is_mistrust = failure.reason == UNREACHABLE and MISTRUST.search(str(failure))
         self._mistrusted = self._mistrusted + 1 if is_mistrust else 0
         # Waiting does not mend a certificate, once every node has been tried with both the renewed and the last files.
         is_hopeless = self._mistrusted >= 2 * len(self._transport.endpoints)
         if is_hopeless or time.monotonic() - self.since > self._transport.patience:
             raise failure from None
-        time.sleep(PAUSE_SECONDS)
+        self._transport.pause()
 
 
 def copy(message: Any) -> Any:

@@ -7,12 +7,12 @@ from typing import Any
 from okno import v1
 from okno._calls import METHODS  # type: ignore[import]
 from okno._ids import request_id
-from okno._transport import PAUSE_SECONDS, Call, Retries, Transport
+from okno._transport import Call, Retries, Transport
 from okno.multiplex.v1.multiplex_pb2 import CallRequest, CallResponse  # type: ignore[import]
 from okno.outcomes import Error, NotApplied, OutcomeUnknown, from_status
 
 # A call on a stream has at most 64 KiB.
-PIECE_BYTES = 60 * 1024
+PIECE_BYTES_MAX = 60 * 1024
 # Bytes that are sent again count as progress for so many restarts.
 RESTARTS_MAX = 6
 
@@ -61,9 +61,10 @@ class Route:
         return kind.FromString(answer.message)
 
 
-def store(transport: Transport, upload: Any, content: bytes, workstation: str) -> None:
+def store(transport: Transport, upload: Any, content: bytes, workstation: str, piece_bytes: int) -> None:
     """Stores a file whose SHA-256 is the upload's id."""
     route, retries = Route(transport), Retries(transport)
+    piece_bytes = min(piece_bytes, PIECE_BYTES_MAX)
     received: int | None = None
     whole_since: float | None = None
     furthest = restarts = holder = 0
@@ -77,7 +78,7 @@ def store(transport: Transport, upload: Any, content: bytes, workstation: str) -
                     route.call(v1.FinishUploadRequest(meta=meta, upload=upload, sha256=upload.id))
                     return
                 # An empty piece asks how much the node has.
-                offset, data = received or 0, b"" if received is None else content[received : received + PIECE_BYTES]
+                offset, data = received or 0, b"" if received is None else content[received : received + piece_bytes]
                 answer = route.call(v1.UploadPieceRequest(upload=upload, offset=offset, data=data))
                 has_moved, holder, received = answer.served_by != holder, answer.served_by, min(answer.received, len(content))
                 if received > furthest:
@@ -91,7 +92,7 @@ def store(transport: Transport, upload: Any, content: bytes, workstation: str) -
             except Error as error:
                 if error.reason == "FILE_IN_WORK" and whole_since and time.monotonic() - whole_since < transport.work_seconds:
                     retries.renew()
-                    time.sleep(PAUSE_SECONDS)
+                    transport.pause()
                     continue
                 received, restarts = None, restarts + 1
                 if error.reason == "UPLOAD_INCOMPLETE":

@@ -1,19 +1,41 @@
 """Calls, files and streams that survive the loss of a node."""
 
 import hashlib
+import inspect
+import time
 import tomllib
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Any, Self
+from typing import Any, ClassVar, Self
 
 from okno import v1
 from okno._calls import METHODS, Calls  # type: ignore[import]
-from okno._context import seconds
+from okno._context import FileBytes, seconds
+from okno._earlier import Earlier
 from okno._ids import marked, request_id
 from okno._streams import Stream
-from okno._transport import Retries, Timeouts, Transport, copy
+from okno._transport import Closed, ClosedOnRetry, Retries, Timeouts, Transport, copy
 from okno._upload import store
 from okno.outcomes import Error, NotApplied, OutcomeUnknown, Refused
+from okno.outcomes import outcome as outcome  # noqa: PLC0414
+
+# A program may change the next four values before it creates a client.
+# This is `Timeouts.attempt` for a client that is given no `timeouts`.
+ATTEMPT_SECONDS = Timeouts.attempt
+# This is the pause between attempts.
+PAUSE_SECONDS = 0.2
+# No piece of an upload is larger.
+PIECE_BYTES = 64 * 1024
+# These options suit a program's own channel on a fast link. A client takes those that the program has added or changed.
+OPTIONS: list[tuple[str, Any]] = [
+    ("grpc.keepalive_time_ms", 2000),
+    ("grpc.keepalive_timeout_ms", 2000),
+    ("grpc.http2.ping_timeout_ms", 2000),
+    ("grpc.http2.max_pings_without_data", 0),
+    ("grpc.max_reconnect_backoff_ms", 2000),
+    ("grpc.max_receive_message_length", 16 * 1024 * 1024),
+]
+_UNCHANGED_OPTIONS = tuple(OPTIONS)
 
 # These requests ask for one more of something, so the same contents are a new action each time.
 RECURRING = (v1.PullMessagesRequest, v1.TakeTicketRequest, v1.CallNextRequest, v1.CallAgainRequest)
@@ -28,6 +50,9 @@ class Client(Calls):
     `call` writes a request id into a request that has none. Sending that object again is a retry after an unknown outcome,
     and a new action after a definite failure. After a success it is a retry, unless it is `RECURRING` or `fresh_ids` is set.
     """
+
+    earlier: ClassVar[Earlier] = Earlier.NONE
+    """The behaviours of an earlier release. Set it on this class or a subclass before creating a client."""
 
     def __init__(
         self,
@@ -47,20 +72,32 @@ class Client(Calls):
         if not endpoints:
             raise ValueError("expected at least one endpoint")
         endpoints = [endpoint.strip().removeprefix("https://").rstrip("/") for endpoint in endpoints]
-        self._transport = Transport(endpoints, (ca, cert, key), cluster, language, patience, timeouts or Timeouts(), options)
+        timeouts = timeouts or Timeouts(attempt=ATTEMPT_SECONDS)
+        options = [*(one for one in OPTIONS if one not in _UNCHANGED_OPTIONS), *options]
+        self._transport = Transport(endpoints, (ca, cert, key), cluster, language, patience, timeouts, options, self.earlier, _pause)
         self._workstation, self._fresh_ids = workstation, fresh_ids
 
     @classmethod
     def from_context(
         cls, path: str | Path, language: str = "ru", patience: float | None = None, *, identity: str = "", **more: Any
     ) -> Self:
-        """Reads a context file of `oknoctl`. `identity` names one of its further identities; `more` goes to `Client`."""
+        """Reads a context file of `oknoctl`. `identity` names one of its further identities; `more` goes to `Client`.
+
+        A subclass gets the context's `cluster` and `workstation` if its constructor takes them. One that takes neither is
+        written for certificates as `bytes`, and gets them so.
+        """
         context = tomllib.loads(Path(path).read_text(encoding="utf-8-sig"))
         if identity:
             context |= context.get("identity", {})[identity]
-        ca, cert, key = (Path(path).absolute().parent / context[name] for name in ("ca", "cert", "key"))
+        keywords = [name for name in ("cluster", "workstation") if _takes(cls.__init__, name)]
+        files: list[Any] = [Path(path).absolute().parent / context[name] for name in ("ca", "cert", "key")]
+        if Earlier.CONTEXT in cls.earlier:
+            context, files = {"endpoints": context["endpoints"]}, [file.read_bytes() for file in files]
+        elif not keywords:
+            files = [FileBytes.read(file) for file in files]
+        ca, cert, key = files
         patience = seconds(context.get("deadline", "30s")) if patience is None else patience
-        more = {name: context[name] for name in ("cluster", "workstation") if name in context} | more
+        more = {name: context[name] for name in keywords if name in context} | more
         return cls(context["endpoints"], ca, cert, key, language, patience, **more)
 
     def __enter__(self) -> Self:
@@ -89,7 +126,7 @@ class Client(Calls):
     def upload(self, name: str, content: bytes, office: str = "") -> v1.NamedFile:
         """Stores a file. Only staff name an `office`."""
         upload = v1.Upload(id=hashlib.sha256(content).hexdigest(), office=office, size=len(content), name=name)
-        store(self._transport, upload, content, self._workstation)
+        store(self._transport, upload, content, self._workstation, PIECE_BYTES)
         return v1.NamedFile(id=upload.id, name=name)
 
     def download(self, file_id: str, case_id: str = "", carried: v1.CarriedMessage | None = None) -> bytes:
@@ -128,7 +165,8 @@ class Client(Calls):
             return response
         except NotApplied as error:
             if sent.meta.attempt > 1:
-                raise OutcomeUnknown("an earlier attempt may still take effect", error.reason, error.details) from error
+                kind = ClosedOnRetry if isinstance(error, Closed) else OutcomeUnknown
+                raise kind("an earlier attempt may still take effect", error.reason, error.details) from error
             is_spent = True
             raise
         except Refused as error:
@@ -136,6 +174,7 @@ class Client(Calls):
             is_spent = sent.meta.attempt == 1 or not error.reason.startswith(("ACCESS_", "CERTIFICATE_", "REQUEST_ID_"))
             raise
         finally:
+            is_spent = is_spent and Earlier.IDS not in self._transport.earlier
             meta.attempt = 1 if is_spent and meta.request_id == marked(meta.request_id) else max(sent.meta.attempt, 2)
 
     def _persist(self, request: Any, is_write: bool) -> Any:
@@ -153,6 +192,14 @@ class Client(Calls):
                     if is_write:
                         request.meta.attempt += 1
                 retries.failed(node, failure)
+
+
+def _pause() -> None:
+    time.sleep(PAUSE_SECONDS)
+
+
+def _takes(function: Any, keyword: str) -> bool:
+    return any(one.name == keyword or one.kind is one.VAR_KEYWORD for one in inspect.signature(function).parameters.values())
 
 
 def _expect(request: Any, method: str) -> None:
