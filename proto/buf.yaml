@@ -3,6 +3,9 @@
 version: v2
 modules:
   - path: .
+    # Google owns these names, and no contract imports them.
+    excludes:
+      - google
 lint:
   use:
     - STANDARD
