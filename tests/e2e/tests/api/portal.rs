@@ -35,10 +35,10 @@ pub fn python(program: &str) -> Command {
     command
 }
 
-/// Returns a command that runs the Node example up to its arguments about the application.
-fn node(cluster: &Cluster) -> Command {
-    let (tools, pair) = (tools("node"), cluster.identity(PORTAL.0, PORTAL.1));
-    let script = r#"cmp -s "$CONTRACT/node/package.json" installed || {
+/// Installs the Node example's libraries, and returns their folder.
+fn node_modules() -> std::path::PathBuf {
+    let tools = tools("node");
+    let script = r#"exec 9>lock; flock 9; cmp -s "$CONTRACT/node/package.json" installed || {
         cp "$CONTRACT/node/package.json" . && npm install --silent --ignore-scripts --no-audit && cp package.json installed
     }"#;
     let output = Command::new("sh")
@@ -49,6 +49,12 @@ fn node(cluster: &Cluster) -> Command {
         .output()
         .expect("a shell");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    tools.join("node_modules")
+}
+
+/// Returns a command that runs the Node example up to its arguments about the application.
+fn node(cluster: &Cluster) -> Command {
+    let pair = cluster.identity(PORTAL.0, PORTAL.1);
     for (name, file) in [
         ("ca", &cluster.file.authorities["clients"].certificate),
         ("cert", &pair.certificate),
@@ -61,7 +67,7 @@ fn node(cluster: &Cluster) -> Command {
         .arg(format!("{CONTRACT}/node/portal.js"))
         .arg(cluster.scratch())
         .arg(cluster.entry(1).clients.to_string());
-    command.env("NODE_PATH", tools.join("node_modules"));
+    command.env("NODE_PATH", node_modules());
     command
 }
 
@@ -93,6 +99,11 @@ async fn run_script(script: &str, nodes: usize, program: &Path) {
 #[tokio::test]
 async fn both_clients_pass_the_suite() {
     run_script("suite.py", 3, Path::new(env!("CARGO_BIN_EXE_workstation"))).await;
+}
+
+#[tokio::test]
+async fn the_node_example_reads_reasons_and_checks_downloads() {
+    run_script("node_example.py", 1, &node_modules()).await;
 }
 
 #[tokio::test]
