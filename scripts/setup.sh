@@ -118,6 +118,8 @@ for_test() {
     ls /usr/lib/*/libheif/plugins/libheif-aomenc.so >/dev/null 2>&1 || [ ! -d "$(echo /usr/lib/*/libheif/plugins)" ] ||
         optional="$optional libheif-plugin-aomenc"
     have git || missing="$missing git"
+    # A test posts JSON to the gRPC port, as a newcomer would.
+    have curl || missing="$missing curl"
     # Tests hold a node's thread and delay its syncs.
     have strace || missing="$missing strace"
     # Office tests connect network namespaces with a virtual link.

@@ -116,7 +116,11 @@ async function main() {
   const read = await call(cases, "GetCase", { caseId });
   if (!hasEnded(read.case.state)) await waitUntilReady(caseId, read.meta.resumeToken);
   const results = (await call(cases, "GetCase", { caseId })).case.documents.filter((one) => one.kind === "result");
-  for (const found of (await call(scans, "ListScans", { caseId })).scans) {
+  const listed = await call(scans, "ListScans", { caseId });
+  if (results.some((one) => listed.withheldDocuments.includes(one.number))) {
+    throw new Error("the result's files are withheld: the grant may lack read-results");
+  }
+  for (const found of listed.scans) {
     for (const file of results.some((one) => one.number === found.document) ? found.files : []) {
       console.log("result", file.name, String((await download(caseId, file)).length));
     }

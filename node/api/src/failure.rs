@@ -24,17 +24,33 @@ use tonic_types::{ErrorDetails, FieldViolation, StatusExt};
 
 pub type Result<T, E = Failure> = std::result::Result<T, E>;
 
-/// The maximum encoded size of a status's message and details, in bytes. The rest of the 4 KiB is left for
-/// other headers.
-const STATUS_BYTES_MAX: usize = 3_750;
-/// The limits of a message in bytes of UTF-8. The next one applies if no detail fits beside the message.
-const MESSAGE_BYTES_MAX: [usize; 3] = [950, 600, 200];
+/// The size limits of a status.
+struct Limits {
+    /// The maximum encoded size of the message and the details, in bytes.
+    status_bytes: usize,
+    /// The limits of the message in bytes of UTF-8. The next one applies if no detail fits beside the message.
+    message_bytes: [usize; 3],
+}
+
+/// The rest of the 4 KiB is left for other headers.
+const LIMITS: Limits = Limits { status_bytes: 3_750, message_bytes: [950, 600, 200] };
+/// The limits of version 0.3.0, which fit a client's 8 KiB.
+const EARLIER_LIMITS: Limits = Limits { status_bytes: 6_500, message_bytes: [3_500, 950, 200] };
 /// The maximum length of a detail's name, value or description, in bytes.
 const DETAIL_BYTES_MAX: usize = 400;
 /// No status has room for more details than this.
 const DETAILS_MAX: usize = 64;
 
 pub use okno_text::Language;
+
+/// How a status names invalid fields.
+#[derive(Clone, Copy)]
+pub(crate) enum Naming<'a> {
+    /// By their paths in the request, if that is at hand.
+    Paths(Option<&'a DynamicMessage>),
+    /// As version 0.3.0 did (`clients.earlier.short_field_names`).
+    Short,
+}
 
 /// The reason why a call returned no result.
 #[derive(Debug, Clone, PartialEq)]
@@ -139,14 +155,16 @@ impl Failure {
 
     /// Converts the failure into the gRPC status that is sent to the client.
     pub fn status(&self, language: Language) -> Status {
-        self.status_for(None, language)
+        self.status_for(Naming::Paths(None), language)
     }
 
-    /// Does the same, and names invalid fields by their paths in the request.
-    pub(crate) fn status_for(&self, request: Option<&DynamicMessage>, language: Language) -> Status {
+    /// Does the same with a choice of names.
+    pub(crate) fn status_for(&self, naming: Naming<'_>, language: Language) -> Status {
+        let limits = if matches!(naming, Naming::Short) { &EARLIER_LIMITS } else { &LIMITS };
         let mut fields = Vec::new();
         let mut details = ErrorDetails::new();
         let none = BTreeMap::new();
+        let renamed: BTreeMap<String, String>;
         let (code, reason, metadata, message) = match self {
             Self::Refused(refusal) => {
                 let code = match refusal.class {
@@ -158,6 +176,12 @@ impl Failure {
                 let mut text = language.t(&refusal.text_ru, &refusal.text_en).to_owned();
                 for (name, value) in first_details(&refusal.details).filter(|_| code == Code::InvalidArgument)
                 {
+                    let Naming::Paths(request) = naming else {
+                        let [name, value] = [violations::short_name(refusal, name), value.as_str()]
+                            .map(|own| truncate(own, DETAIL_BYTES_MAX));
+                        fields.push(FieldViolation::new(name, value));
+                        continue;
+                    };
                     let path = request.and_then(|request| violations::path(refusal, request, name));
                     let description = violations::description(refusal, (name, value), language);
                     if let Some(path) = path.as_ref().filter(|_| fields.is_empty()) {
@@ -174,7 +198,12 @@ impl Failure {
                         .map(|own| truncate(own, DETAIL_BYTES_MAX));
                     fields.push(FieldViolation::new(path, description));
                 }
-                (code, refusal.reason.as_str(), &refusal.details, text)
+                let short = |(name, value): (&String, &String)| {
+                    (violations::short_name(refusal, name).to_owned(), value.clone())
+                };
+                renamed = refusal.details.iter().map(short).collect();
+                let metadata = if matches!(naming, Naming::Short) { &renamed } else { &refusal.details };
+                (code, refusal.reason.as_str(), metadata, text)
             }
             Self::NotApplied { reason, exhausted, retry_after, detail } => {
                 details.set_retry_info(Some(*retry_after));
@@ -196,6 +225,7 @@ impl Failure {
                     (text, &[]),
                     &details,
                     language,
+                    limits,
                 );
             }
             Self::Unauthenticated { reason, detail } => {
@@ -214,7 +244,7 @@ impl Failure {
                 (Code::Internal, "INTERNAL", &none, format!("{text}: {detail}"))
             }
         };
-        build_status(code, (reason, metadata), (&message, &fields), &details, language)
+        build_status(code, (reason, metadata), (&message, &fields), &details, language, limits)
     }
 }
 
@@ -226,6 +256,7 @@ fn build_status(
     (message, fields): (&str, &[FieldViolation]),
     details: &ErrorDetails,
     language: Language,
+    limits: &Limits,
 ) -> Status {
     let cut = |text: &String| truncate(text, DETAIL_BYTES_MAX);
     let (all, first) = (metadata.len(), Vec::from_iter(first_details(metadata)));
@@ -253,10 +284,11 @@ fn build_status(
     // The message is percent-encoded, and the details are in base64.
     let fits = |status: &Status| {
         let message = status.message().bytes().map(|byte| if byte.is_ascii_alphanumeric() { 1 } else { 3 });
-        message.sum::<usize>() + status.details().len().div_ceil(3) * 4 <= STATUS_BYTES_MAX
+        message.sum::<usize>() + status.details().len().div_ceil(3) * 4 <= limits.status_bytes
     };
-    let [longest, _, shortest] = MESSAGE_BYTES_MAX;
-    let smaller = MESSAGE_BYTES_MAX
+    let [longest, _, shortest] = limits.message_bytes;
+    let smaller = limits
+        .message_bytes
         .into_iter()
         .flat_map(|max| (all.min(1)..=first.len()).rev().map(move |included| (max, included, false)));
     let mut statuses = [(longest, first.len(), true)]

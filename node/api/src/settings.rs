@@ -43,12 +43,25 @@ section! {
 }
 
 section! {
-    /// The behaviour of version 0.2.0, for programs that were written against it.
+    /// The behaviour of earlier versions, for programs that were written against them.
     pub struct EarlierSection {
         /// Treats every `CorrectApplicants` as `complete`, so that it clears the fields that it leaves unset. A program
         /// of version 0.1 then erases the fields that it does not know.
         complete_corrections: bool = false;
         /// Lets `LoadCatalogue` load a risky calendar without `confirm`. `oknoctl` and the pages still ask.
         unconfirmed_calendars: bool = false;
+        /// Reports invalid fields as version 0.3.0 did: by their short names, in English, and in a status of up to 6,500 bytes.
+        /// A proxy then needs a buffer of 8 KiB for headers.
+        short_field_names: bool = false;
+        /// Lets `ListScans` list a nameless file in place of those that a system may not download, so that its download is
+        /// refused as in version 0.3.0.
+        list_withheld_files: bool = false;
+        /// Gives a system that calls `ListCases` without a filter only the cases that it has opened, as version 0.3.0 did.
+        list_only_own_cases: bool = false;
+        /// Lets `WatchQueue` send a booking only when its conflict appears or clears, as version 0.3.0 did.
+        watch_only_booking_conflicts: bool = false;
+        /// Counts an outside queue's events at their arrival, and keeps its ticket numbers off the boards, as version 0.3.0 did.
+        /// A repeated event is then recognised only within an hour.
+        outside_events_at_arrival: bool = false;
     }
 }

@@ -422,14 +422,14 @@ fn print_usage(cluster: &DevCluster, state: Option<&SmevDemo>, terminal: &Termin
         "\nThe cluster runs until Ctrl-C. To call it:",
     ));
     terminal.plain(&format!("  oknoctl --config {context} status"));
+    let file = crate::prepare::DevFile::path(&cluster.file.directory);
+    let file = file.display();
+    terminal.plain(&tr!(
+        terminal,
+        "Адреса, сертификаты и номера процессов: {file}",
+        "Addresses, certificates and process ids: {file}"
+    ));
     if terminal.verbose {
-        let file = crate::prepare::DevFile::path(&cluster.file.directory);
-        let file = file.display();
-        terminal.plain(&tr!(
-            terminal,
-            "Адреса, сертификаты и номера процессов: {file}",
-            "Addresses, certificates and process ids: {file}"
-        ));
         state.iter().for_each(|state| state.print_usage(terminal));
     }
 }

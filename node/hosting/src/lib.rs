@@ -53,6 +53,7 @@ pub fn server_settings(web: &WebSection) -> okno_web::Settings {
         public_address: web.public_address.clone(),
         proxies: web.proxy_addresses(),
         accept_unacknowledged: web.accept_unacknowledged,
+        correct_whole_batch: web.correct_whole_batch,
         esia: web.esia.is_enabled(),
         address_register: (!web.address_register.as_os_str().is_empty())
             .then(|| okno_web::AddressRegister::at(Some(web.address_register.clone())).into()),

@@ -66,6 +66,8 @@ pub struct Settings {
     pub esia: bool,
     /// Whether a reception with serious warnings is accepted without their acknowledgement.
     pub accept_unacknowledged: bool,
+    /// Whether a correction of the parties goes to the whole batch if its form had no box for that.
+    pub correct_whole_batch: bool,
     /// The register from which addresses are suggested, if one is installed.
     pub address_register: Option<Arc<crate::AddressRegister>>,
     /// The folder with the region's own recordings for hall boards, if it has any.

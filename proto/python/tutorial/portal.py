@@ -42,7 +42,10 @@ while state < v1.CASE_STATE_READY_FOR_ISSUE:
 case = client.call(v1.GetCaseRequest(case_id=sent.case_id)).case
 print(v1.CaseState.Name(case.state), v1.CaseOutcome.Name(case.outcome))
 results = {one.number for one in case.documents if one.kind == "result" and case.state != v1.CASE_STATE_WITHDRAWN}
-for found in (one for one in client.call(v1.ListScansRequest(case_id=sent.case_id)).scans if one.document in results):
+listed = client.call(v1.ListScansRequest(case_id=sent.case_id))
+if results.intersection(listed.withheld_documents):
+    raise SystemExit("the result's files are withheld: the grant may lack read-results")
+for found in (one for one in listed.scans if one.document in results):
     for file in found.files:
         print("result", file.name, len(client.download(file.id)))
     for one in found.signatures:

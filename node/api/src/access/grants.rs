@@ -8,7 +8,7 @@ use crate::{
     lookup::case_unknown,
 };
 use okno_domain::{
-    case::{Case, InteragencyRequest, Reach},
+    case::{Case, Reach},
     directory::Directory,
     grant::{Action, Grant, Grantee},
     method::Method,
@@ -45,34 +45,7 @@ pub(crate) enum Visibility {
     Shown,
 }
 
-/// A portal or connector as the reader of a case's correspondence, which may be about other people than the applicant.
-pub(crate) struct Outsider<'a> {
-    backend: &'a Backend,
-    caller: &'a Caller,
-}
-
-impl Outsider<'_> {
-    /// Returns true if the reader is a connector of this channel, and so sees its messages anyway.
-    pub(crate) fn serves(&self, channel: &str) -> bool {
-        self.caller.kind == Kind::Connector && self.backend.query.channel_names(channel, &self.caller.id)
-    }
-
-    /// Returns true if the reader gets a request's subject and answer. `channel` is the one that has carried it.
-    pub(crate) fn reads_request(&self, request: &InteragencyRequest, channel: Option<&str>) -> bool {
-        match channel {
-            _ if request.internal.is_some() => !request.is_for_staff(),
-            Some(channel) => self.serves(channel),
-            // An authority's system answers the requests that officers record by hand.
-            None => self.caller.kind == Kind::Connector,
-        }
-    }
-}
-
 impl Backend {
-    pub(crate) fn outsider<'a>(&'a self, caller: &'a Caller) -> Option<Outsider<'a>> {
-        is_outside(caller).then_some(Outsider { backend: self, caller })
-    }
-
     /// Returns how far a portal or connector reaches into the case, or `None` if no grant limits the caller.
     pub(crate) fn reach(&self, caller: &Caller, case: &Case) -> Option<Reach> {
         let world = self.query.world();

@@ -8,6 +8,7 @@ pub(crate) mod audit;
 mod files;
 pub(crate) mod grants;
 pub(crate) mod offices;
+pub(crate) mod outside;
 pub mod recorder;
 pub(crate) mod scope;
 mod subjects;

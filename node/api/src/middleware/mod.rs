@@ -4,6 +4,7 @@
 //! It is a single layer with one future per call, not a stack of layers, because it is on the hot path. The
 //! steps are:
 //!
+//! - Refuse what is not gRPC.
 //! - Identify the caller by the connection's certificate. A web server's call with a session counts as a call
 //!   of that person or device.
 //! - Check that this kind of caller may call the method. Denials go to the security log.
@@ -25,7 +26,7 @@ use crate::{
 };
 use arc_swap::ArcSwap;
 use futures::{FutureExt, future::BoxFuture};
-use http::{HeaderMap, HeaderValue, Request, Response};
+use http::{HeaderMap, HeaderValue, Request, Response, StatusCode, header::CONTENT_TYPE};
 use okno_cluster::{NodePhase, PeerIdentity};
 use okno_domain::entity::RefusalClass;
 use okno_infra::{
@@ -147,6 +148,9 @@ where
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
+        if let Some(response) = not_grpc(request.headers()) {
+            return std::future::ready(Ok(response)).boxed();
+        }
         if let Some(sessions) = &self.state.sessions
             && let Some(server) = web_connection(&request)
         {
@@ -160,6 +164,19 @@ where
         }
         self.pass(request)
     }
+}
+
+/// Refuses a request in another format, such as JSON. A gRPC status would reach its sender as a success with an empty body.
+fn not_grpc(headers: &HeaderMap) -> Option<Response<Body>> {
+    const ADVICE: &str =
+        "Okno speaks only gRPC here: use a gRPC client, or grpcurl or `oknoctl call` to send JSON.\n";
+    if headers.get(CONTENT_TYPE)?.as_bytes().starts_with(b"application/grpc") {
+        return None;
+    }
+    let mut response = Response::new(Body::new(ADVICE.to_owned()));
+    *response.status_mut() = StatusCode::UNSUPPORTED_MEDIA_TYPE;
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));
+    Some(response)
 }
 
 /// Returns the connection if the caller is a web server, which may call on behalf of a session.

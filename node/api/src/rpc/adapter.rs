@@ -10,7 +10,7 @@ use crate::{
         audit::{Audit, ShownCases},
     },
     backend::case_not_in_replica,
-    failure::{Failure, Language},
+    failure::{Failure, Language, Naming},
     middleware::CallContext,
 };
 use bytes::Bytes;
@@ -43,6 +43,8 @@ pub struct Adapter {
     pub request_bytes_max: usize,
     /// True in an office server, whose replica holds only the office's open cases.
     pub in_office: bool,
+    /// The setting `clients.earlier.short_field_names`.
+    pub short_field_names: bool,
 }
 
 /// The parts of a call's context that are needed after the handler has consumed it.
@@ -51,6 +53,7 @@ struct Call {
     language: Language,
     audit: Audit,
     in_office: bool,
+    short_field_names: bool,
 }
 
 impl Drop for Call {
@@ -82,11 +85,14 @@ impl Call {
         };
         let (class, reason) = (failure.class(), failure.reason());
         tracing::debug!(target: "okno::request", method, class, reason, "no result");
+        if self.short_field_names {
+            return Err(failure.status_for(Naming::Short, self.language));
+        }
         let is_invalid = matches!(&failure, Failure::Refused(own) if own.class == RefusalClass::InvalidArgument && !own.details.is_empty());
         let request = request
             .filter(|_| is_invalid)
             .and_then(|bytes| super::violations::decode(self.rule.spec.path, bytes));
-        Err(failure.status_for(request.as_ref(), self.language))
+        Err(failure.status_for(Naming::Paths(request.as_ref()), self.language))
     }
 }
 
@@ -98,8 +104,17 @@ impl Adapter {
             return Err(Status::internal("the call did not pass the middleware"));
         };
         let (rule, language) = (context.rule, context.language);
+        // The pages are of this version.
+        let is_page = context.session.is_some() || context.caller().kind == okno_infra::identity::Kind::Web;
+        let short_field_names = self.short_field_names && !is_page;
         Ok((
-            Call { rule, language, audit: context.audit.clone(), in_office: self.in_office },
+            Call {
+                rule,
+                language,
+                audit: context.audit.clone(),
+                in_office: self.in_office,
+                short_field_names,
+            },
             context,
             message,
         ))
@@ -250,7 +265,7 @@ mod tests {
     use std::time::Instant;
     use tonic::Code;
 
-    const ADAPTER: Adapter = Adapter { request_bytes_max: 64, in_office: false };
+    const ADAPTER: Adapter = Adapter { request_bytes_max: 64, in_office: false, short_field_names: false };
 
     /// Sends `message` to the endpoint of `M`, and returns the status code and the response body.
     async fn call<M: Rpc>(endpoint: &Endpoint, message: &[u8]) -> (Code, Bytes) {

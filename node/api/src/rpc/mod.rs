@@ -54,7 +54,11 @@ pub struct Routes {
 impl Routes {
     /// Creates an empty set of routes, whose handlers refuse requests larger than `request_bytes_max` bytes.
     pub fn new(backend: Arc<Backend>, request_bytes_max: usize) -> Self {
-        let adapter = Adapter { request_bytes_max, in_office: backend.platform.office().is_some() };
+        let adapter = Adapter {
+            request_bytes_max,
+            in_office: backend.platform.office().is_some(),
+            short_field_names: backend.earlier.short_field_names,
+        };
         Self { backend, adapter, endpoints: Endpoints::new() }
     }
 

@@ -1,10 +1,13 @@
 //! Describes the invalid fields of a request by its own paths, in the caller's language.
 //!
-//! The domain names a field as its own types do, and those names stay in `ErrorInfo.metadata`, on which released
+//! The domain names a field as its own types do, and those names are in `ErrorInfo.metadata`, on which released
 //! programs rely. They lack some of the contract's wrappers, so the path is sought in the request itself.
 
 use crate::{blobs::known::ID_EXPECTED, failure::Language};
-use okno_domain::entity::Refusal;
+use okno_domain::{
+    entity::Refusal,
+    refusal::{FIELD_INVALID, FIELD_TOO_LONG},
+};
 use prost_reflect::{DescriptorPool, DynamicMessage, ReflectMessage, Value};
 use std::sync::LazyLock;
 
@@ -24,6 +27,19 @@ pub(crate) fn decode(path: &str, bytes: &[u8]) -> Option<DynamicMessage> {
     let (service, name) = path.strip_prefix('/')?.split_once('/')?;
     let method = POOL.as_ref()?.get_service_by_name(service)?.methods().find(|own| own.name() == name)?;
     DynamicMessage::decode(method.input(), bytes).ok()
+}
+
+/// Returns a detail's name without the place of its document or file, which version 0.3.0 did not give ([`Refusal::within`]).
+pub(crate) fn short_name<'a>(refusal: &Refusal, mut detail: &'a str) -> &'a str {
+    if ![FIELD_INVALID.code, FIELD_TOO_LONG.code].contains(&refusal.reason.as_str()) {
+        return detail;
+    }
+    while let Some((parent, rest)) = detail.split_once('.')
+        && (parent == "entry" || parent.starts_with("documents[") || parent.starts_with("files["))
+    {
+        detail = rest;
+    }
+    detail
 }
 
 /// Returns the request's path for a detail, or `None` if the detail names none of its fields.

@@ -76,6 +76,9 @@ section! {
         /// Accepts a reception that is posted without `acknowledged` despite serious warnings, as version 0.2.0 did. A browser
         /// still asks for the warnings that its page shows, but a warning that arises after that goes unseen.
         accept_unacknowledged: bool = false;
+        /// Applies a correction of the parties that is posted without `batch` to the whole batch, as version 0.3.0 did. A clerk
+        /// can still untick the box on the page.
+        correct_whole_batch: bool = false;
         site: super::site::SiteSection = super::site::SiteSection::default();
         esia: super::esia::EsiaSection = super::esia::EsiaSection::default();
     }

@@ -103,7 +103,7 @@ fn list_office(page_size: u32, page_token: &str) -> proto::ListCasesRequest {
         }),
         page_size,
         page_token: page_token.into(),
-        suggest: false,
+        ..Default::default()
     }
 }
 

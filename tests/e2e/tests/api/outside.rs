@@ -16,7 +16,7 @@ const SYSTEM: (&str, &str) = ("connector", "smev");
 const PORTAL: (&str, &str) = ("portal", "region");
 
 /// Stores a grant. One with a `service` includes all cases of that service.
-async fn grant(cluster: &Cluster, (kind, id): (&str, &str), service: Option<&str>, actions: &str) {
+pub(super) async fn grant(cluster: &Cluster, (kind, id): (&str, &str), service: Option<&str>, actions: &str) {
     let grant = v1::Grant {
         kind: kind.into(),
         id: id.into(),
@@ -28,7 +28,7 @@ async fn grant(cluster: &Cluster, (kind, id): (&str, &str), service: Option<&str
     cluster.admin().call(v1::PutGrantRequest { meta: None, grant: Some(grant) }).await.unwrap();
 }
 
-async fn attach(by: &Desk, case: &str, text: &str) -> String {
+pub(super) async fn attach(by: &Desk, case: &str, text: &str) -> String {
     let file = by.client.upload_file(OFFICE, "скан.xml", format!("<{text}/>").as_bytes()).await.unwrap();
     let (document, files) =
         (by.add(case, text).await.unwrap(), vec![v1::NamedFile { id: file.id.clone(), name: file.name }]);

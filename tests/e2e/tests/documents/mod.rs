@@ -1,5 +1,6 @@
 //! Files, forms, registers and notices on three real nodes, through the public contract.
 
+mod batches;
 mod bucket;
 mod case_scans;
 mod complete_scans;

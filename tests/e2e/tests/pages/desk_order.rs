@@ -130,13 +130,16 @@ async fn a_lost_passport_is_parked_corrected_and_owes_the_same_everywhere() {
         paid_kopecks,
         ..Default::default()
     };
-    for id in [&case.case_id, &other] {
+    for id in [&other, &case.case_id] {
         cluster.officer().call(record(id, 500_000)).await.expect("a payment");
     }
     clerk.go(&format!("/cases/{}", case.case_id)).await;
     clerk.see("[data-tabs] a", "Пошлина");
     clerk.press("Заявление о возврате").await;
     clerk.see("#trouble", "зачтён в другом деле");
+    let third = cluster.officer().open(2).await.expect("a case");
+    let refused = cluster.officer().call(record(&third, 500_000)).await.expect_err("a refund claims it");
+    assert_eq!(refused.reason(), "PAYMENT_CONFLICT");
 
     clerk.go("/status").await;
     fill_all(&clerk, &[("number", &case.number), ("code", &case.receipt_code)]);

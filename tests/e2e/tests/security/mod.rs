@@ -2,6 +2,7 @@
 
 mod audit;
 mod grants;
+mod markers;
 mod office_lease;
 mod privacy;
 mod proof;

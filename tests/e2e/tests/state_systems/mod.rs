@@ -3,7 +3,7 @@
 mod automatic;
 mod copies;
 mod desk;
-mod feeds;
+pub mod feeds;
 mod forgeries;
 mod kinds;
 mod signatures;

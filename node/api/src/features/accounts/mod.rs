@@ -548,22 +548,22 @@ fn account_view(account: &Account, now: i64) -> Option<v1::Account> {
 }
 
 impl Call {
-    /// Refuses an operator who is neither an administrator nor an auditor, and records the denial. Other
-    /// kinds of caller are limited only by the method's access rule.
+    /// Refuses a caller who is neither an administrator nor an auditor, by role or by certificate, and records the denial.
     pub(crate) fn expect_admin_or_auditor(&self) -> Result<()> {
         use okno_domain::directory::Role;
+        use okno_infra::identity::Kind;
         let caller = self.caller();
         let world = self.query.world();
         let role = world.directory.person(&caller.id).map(|person| person.role);
         let allowed = match caller.kind {
-            okno_infra::identity::Kind::Operator => matches!(role, Some(Role::Administrator | Role::Auditor)),
-            _ => true,
+            Kind::Operator => matches!(role, Some(Role::Administrator | Role::Auditor)),
+            kind => matches!(kind, Kind::Admin | Kind::Auditor),
         };
         if allowed {
             return Ok(());
         }
         self.record_denial("ACCESS_DENIED");
-        Err(Failure::Refused(refuse(if role.is_none() {
+        Err(Failure::Refused(refuse(if caller.kind == Kind::Operator && role.is_none() {
             PERSON_UNKNOWN
         } else {
             okno_domain::refusal::ACCESS_DENIED

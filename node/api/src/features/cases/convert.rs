@@ -2,7 +2,6 @@
 
 use super::{fee, people};
 use crate::{
-    access::grants::Outsider,
     failure::{Failure, Language},
     features::correspondence::convert::addressee_from,
     wire::{
@@ -13,8 +12,8 @@ use crate::{
 use okno_domain::case::ledger::custody::Holder;
 use okno_domain::{
     case::{
-        Case, Command, Details, DocumentForm, DocumentHandling, InteragencyRequest, Lifecycle, LinkAnswer,
-        Opening, Outcome, Stamp, Step, StepKind, import::Imported, inbox::ReviewResult,
+        Case, Command, Details, DocumentForm, DocumentHandling, Lifecycle, LinkAnswer, Opening, Outcome,
+        Stamp, Step, StepKind, import::Imported, inbox::ReviewResult,
     },
     catalogue::{Catalogue, Deadline},
     typed,
@@ -436,19 +435,6 @@ pub fn step_note(step: &Step) -> String {
     }
 }
 
-/// Reduces a case to its progress: its number, state, office, deadline and the times of its steps.
-pub fn progress(case: v1::Case) -> v1::Case {
-    let v1::Case { case_id, number, office, state, deadline, steps, .. } = case;
-    let steps = steps.into_iter().map(|v1::StepRecord { number, from, to, time, .. }| v1::StepRecord {
-        number,
-        from,
-        to,
-        time,
-        ..Default::default()
-    });
-    v1::Case { case_id, number, office, state, deadline, steps: steps.collect(), ..Default::default() }
-}
-
 /// Returns the number and the title of the step that can be revoked, and otherwise the obstacle.
 pub(crate) fn revocable(case: &Case, language: Language) -> (u32, String, String) {
     match case.revocable() {
@@ -526,27 +512,6 @@ pub(super) fn parties(case: &Case) -> Vec<v1::CaseParty> {
         received_by: case.hand_out_to(one.id).map(|record| step_note(&record.step)).unwrap_or_default(),
     };
     case.parties().iter().map(party).collect()
-}
-
-/// Removes the texts of the requests that an outside system may not read.
-pub(super) fn hide_requests(whole: &mut v1::Case, case: &Case, reader: &Outsider<'_>) {
-    let reads = |request: &InteragencyRequest| {
-        let exchange = case.exchanges().find(|exchange| exchange.number == request.number);
-        reader.reads_request(request, exchange.map(|exchange| exchange.channel.as_str()))
-    };
-    for (shown, _) in
-        whole.interagency_requests.iter_mut().zip(case.requests()).filter(|(_, own)| !reads(own))
-    {
-        (shown.subject, shown.answer) = Default::default();
-    }
-    let steps = whole
-        .steps
-        .iter_mut()
-        .zip(case.steps())
-        .chain(whole.revoked_steps.iter_mut().zip(case.revoked_steps()));
-    steps
-        .filter(|(_, own)| case.request_of_step(own).is_some_and(|request| !reads(request)))
-        .for_each(|(shown, _)| shown.note.clear());
 }
 
 #[cfg(test)]

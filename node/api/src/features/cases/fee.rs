@@ -28,6 +28,7 @@ use std::collections::BTreeMap;
 pub(super) async fn record(call: WriteCall, message: v1::RecordFeeRequest) -> Result<v1::RecordFeeResponse> {
     let target = case_ref(&message.case_id)?;
     let command = Command::RecordFee(Box::new(record_from(&call, &message)));
+    call.expect_unrefunded(&message.case_id, &command).await?;
     match call.command_to::<Case>(target.clone(), command).await? {
         (Reply::FeeRecorded(recorded), meta) => {
             let case = call.case_after(&target.id, meta.as_ref()).await;
@@ -74,8 +75,12 @@ impl Backend {
 }
 
 impl Call {
-    /// Refuses a change after which a case would spend money whose refund another case has applied for.
+    /// Refuses a change after which a case would spend money whose refund another case has applied for. An outside system
+    /// learns nothing about other cases, and its report stays unchecked until an officer looks at it.
     async fn expect_unrefunded(&self, id: &str, command: &Command) -> Result<()> {
+        if crate::access::grants::is_outside(self.caller()) {
+            return Ok(());
+        }
         let target = case_ref(id)?;
         self.read_barrier(None).await?;
         let Some(mut case) = self.blocking_read(|| self.query.case(&target.id))?.map(|read| read.value)
@@ -124,9 +129,7 @@ pub(super) async fn put(call: WriteCall, message: v1::PutPaymentRequest) -> Resu
         assessed: message.assessed_kopecks,
     };
     let command = ledger::Command::Pay(change).into();
-    if !crate::access::grants::is_outside(call.caller()) {
-        call.expect_unrefunded(&message.case_id, &command).await?;
-    }
+    call.expect_unrefunded(&message.case_id, &command).await?;
     let (_, meta) = call.command_to::<Case>(case_ref(&message.case_id)?, command).await?;
     let case = call.case_after(&message.case_id, meta.as_ref()).await;
     Ok(v1::PutPaymentResponse {

@@ -13,7 +13,7 @@ mod plans;
 mod submit;
 
 use crate::{
-    access::scope::Scope,
+    access::{outside, scope::Scope},
     backend::{Backend, case_not_in_replica, unexpected_reply},
     call::{Call, NodeRead, ReadCall, WriteCall},
     failure::{Failure, Result},
@@ -264,16 +264,19 @@ async fn get_case(call: ReadCall, message: v1::GetCaseRequest) -> Result<v1::Get
     if call.platform.level() >= level::PARTIES {
         whole.parties = convert::parties(&case.value);
     }
-    if let Some(reader) = call.outsider(call.caller()) {
-        convert::hide_requests(&mut whole, &case.value, &reader);
-        whole.documents.retain(|one| !one.superseded);
-        whole.ledger = None;
-        whole.key = case.value.key_for(call.caller().kind.name(), &call.caller().id).to_owned();
-    }
-    Ok(v1::GetCaseResponse {
-        meta: call.read_meta_at(case.applied_index),
-        case: Some(if only_progress { convert::progress(whole) } else { whole }),
-    })
+    let shown = match call.outsider(call.caller()) {
+        _ if only_progress => outside::progress(whole),
+        Some(reader) => reader.case(&case.value, whole),
+        None => {
+            if let Some(ledger) = &mut whole.ledger {
+                let (others, scope) = (call.batch_beside(&case.value)?, call.scope()?);
+                ledger.batch =
+                    others.iter().filter(|one| scope.covers_case(one)).map(convert::summary).collect();
+            }
+            whole
+        }
+    };
+    Ok(v1::GetCaseResponse { meta: call.read_meta_at(case.applied_index), case: Some(shown) })
 }
 
 async fn list_cases(call: ReadCall, message: v1::ListCasesRequest) -> Result<v1::ListCasesResponse> {

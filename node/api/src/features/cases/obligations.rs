@@ -66,5 +66,6 @@ pub(super) fn ledger(case: &Case, catalogue: &Catalogue) -> v1::CaseLedger {
         moves: u32::try_from(ledger.moves.len()).unwrap_or(u32::MAX),
         has_act: ledger.moves.iter().any(|one| one.cause == Cause::Clerk),
         result_returnable: case.can_return_result(),
+        batch: Vec::new(),
     }
 }

@@ -1,6 +1,6 @@
 //! Lists the cases that a portal or connector reaches. Indexes propose cases, and [`Backend::visibility_of`] decides.
 
-use super::{CASES_PAGE, convert, cursor_bytes, cursor_from, filter_from, office_of, subject_of};
+use super::{CASES_PAGE, cursor_bytes, cursor_from, filter_from, office_of, subject_of};
 use crate::{
     access::grants::{Visibility, outside_rights},
     backend::Backend,
@@ -23,11 +23,18 @@ struct Listing<'a> {
     backend: &'a Backend,
     caller: &'a Caller,
     filter: Option<CaseFilter>,
+    /// True if the list has only the cases that the caller has opened.
+    only_own: bool,
 }
 
 impl Listing<'_> {
     /// Returns index ranges that together hold every case of the list.
     fn ranges(&self, snapshot: &Snapshot) -> Result<Vec<CaseFilter>, StorageError> {
+        if self.only_own {
+            return Ok(Vec::from_iter(
+                opener_key(self.caller.kind.name(), &self.caller.id).map(CaseFilter::Applicant),
+            ));
+        }
         let (caller, directory) = (self.caller, self.backend.query.world().directory.clone());
         let (grant, wanted) = (outside_rights(caller, &directory), self.filter.as_ref().and_then(office_of));
         let is_indexed = directory.cases_level() >= level::LEDGERS;
@@ -67,15 +74,15 @@ impl Listing<'_> {
 
     fn row(&self, case: &Case) -> Option<v1::CaseSummary> {
         let (kind, id) = (self.caller.kind, &self.caller.id);
+        if self.only_own && !case.is_opened_by(kind.name(), id) {
+            return None;
+        }
         let fits = self.filter.as_ref().and_then(office_of).is_none_or(|office| office == case.head().office)
             && !matches!(self.filter, Some(CaseFilter::State { state, .. }) if state != case.state());
         // As in a watch, a portal that no grant limits learns no foreign id.
         let in_scope = kind == Kind::Connector || case.is_opened_by(kind.name(), id);
         match self.backend.visibility_of(self.caller, case, in_scope) {
-            Visibility::Shown if fits => Some(v1::CaseSummary {
-                key: case.key_for(kind.name(), id).to_owned(),
-                ..convert::summary(case)
-            }),
+            Visibility::Shown if fits => Some(self.backend.outsider(self.caller)?.summary(case)),
             // A client that resynchronises must not take a blocked case for an erased one.
             Visibility::Blocked if matches!(self.filter, None | Some(CaseFilter::Number(_))) => {
                 Some(v1::CaseSummary { case_id: case.id().to_owned(), ..Default::default() })
@@ -131,13 +138,17 @@ pub(super) async fn list(call: ReadCall, message: &v1::ListCasesRequest) -> Resu
         ));
     }
     let filter = filter.map(|own| call.before_barrier().resolve_filter(own));
-    let binding =
+    let only_own = message.only_own || filter.is_none() && call.before_barrier().earlier.list_only_own_cases;
+    let mut binding =
         format!("{} {}", call.context().caller().principal, canonical.unwrap_or_default()).into_bytes();
+    if message.only_own {
+        binding.extend(b" own");
+    }
     let page = call.page(message.page_size, CASES_PAGE, &binding, &message.page_token)?;
     let start = page.after.as_deref().map(cursor_from).transpose()?.unwrap_or_default();
     call.require_level(level::PARTIES).await?;
     let call = call.read_barrier(message.read.as_ref()).await?;
-    let listing = Listing { backend: &call, caller: call.caller(), filter };
+    let listing = Listing { backend: &call, caller: call.caller(), filter, only_own };
     if let Some(office) = listing.filter.as_ref().and_then(office_of) {
         call.expect_office(office).await?;
     }

@@ -2,7 +2,7 @@
 
 use super::watch;
 use crate::{
-    access::grants::Outsider,
+    access::outside::Outsider,
     call::{NodeCall, NodeRead},
     failure::{Failure, Language, Result},
     lookup::case_ref,

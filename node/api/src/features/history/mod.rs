@@ -7,7 +7,7 @@ pub(crate) mod watch;
 
 use super::cases::{convert::step_note, corrections, fee};
 use crate::{
-    access::grants::Outsider,
+    access::outside::Outsider,
     event_text::{EventText, event_text},
     failure::Language,
 };
@@ -479,35 +479,10 @@ pub(crate) fn is_internal(event: &AnyEvent) -> bool {
     matches!(event, AnyEvent::Case(event) if event.has_internal_text())
 }
 
-/// Describes an event without the texts that only staff may read.
-pub(crate) fn describe_outside(event: &AnyEvent, language: Language) -> EventText {
-    let mut described = describe(event, language);
-    if is_internal(event) {
-        described.details.remove("note");
-    }
-    described
-}
-
-/// Describes an event for staff, or for an outside system without the correspondence that it may not read.
+/// Describes an event for an outside system, or else for staff.
 pub(crate) fn describe_for(reader: Option<&Outsider<'_>>, event: &AnyEvent, language: Language) -> EventText {
-    let Some(reader) = reader else { return describe(event, language) };
-    let mut described = describe_outside(event, language);
-    match event {
-        AnyEvent::Case(Event::Stepped(stepped))
-            if stepped.request.iter().any(|request| !reader.reads_request(request, None)) =>
-        {
-            described.details.remove("note");
-        }
-        // A late answer arrives as a letter, whose subject is its summary.
-        AnyEvent::Case(Event::LetterTaken(letter)) if !reader.serves(&letter.channel) => {
-            described.text = if language == Language::English {
-                "a letter came"
-            } else {
-                "Поступило сообщение"
-            }
-            .to_owned();
-        }
-        _ => {}
+    match reader {
+        Some(reader) => reader.describe(event, language),
+        None => describe(event, language),
     }
-    described
 }

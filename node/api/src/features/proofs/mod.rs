@@ -8,9 +8,10 @@ use self::{
     notary::{Notary, signed, signing_failure},
 };
 use crate::{
+    access::outside::describe_for_anybody,
     call::NodeRead,
     failure::{Failure, Language, Result},
-    features::history::{describe_outside, is_internal},
+    features::history::{describe, is_internal},
     lookup::{case_ref, case_unknown},
     node_backend::NodeBackend,
     rpc::Routes,
@@ -110,7 +111,11 @@ fn read_page(
             .map(|section| Base64(section.to_vec()));
         bytes += stored.as_ref().map_or(0, |section| section.0.len());
         let events = row.events.iter().map(|event| {
-            let described = describe_outside(event, language);
+            let described = if is_internal(event) {
+                describe_for_anybody(event, language)
+            } else {
+                describe(event, language)
+            };
             EventText { kind: described.kind.to_owned(), text: described.text, details: described.details }
         });
         entries.push(Entry { row: leaf, events: events.collect(), stored, path });

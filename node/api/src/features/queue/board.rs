@@ -472,7 +472,7 @@ impl Board {
         let response = v1::WatchBoardResponse {
             sequence: frame.sequence | self.backend.platform.office().map_or(0, |_| OFFICE_SEQUENCE_BIT),
             anew: frame.full,
-            entries: frame.entries.iter().map(|entry| shown(entry)).collect(),
+            entries: frame.entries.iter().map(|entry| shown(entry, &self.backend.earlier)).collect(),
             served_by: self.backend.node_id,
         };
         match self.frames.send_timeout(response, STALL_TIMEOUT).await {
@@ -493,7 +493,11 @@ wire_enum! { BoardState = v1::BoardState { Called, Serving, Gone } }
 
 /// Converts a board entry. The announcement is always in Russian, which is the language of the hall's
 /// loudspeakers.
-fn shown(entry: &BoardEntry) -> v1::BoardEntry {
+fn shown(entry: &BoardEntry, earlier: &crate::settings::EarlierSection) -> v1::BoardEntry {
+    let mut entry = entry.clone();
+    if earlier.outside_events_at_arrival {
+        entry.outside_number.clear();
+    }
     v1::BoardEntry {
         sequence: entry.sequence,
         ticket: Some(wire::ticket(&entry.ticket)),

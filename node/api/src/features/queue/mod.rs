@@ -452,7 +452,11 @@ async fn tell_outside_event(
     message: v1::TellOutsideEventRequest,
 ) -> Result<v1::TellOutsideEventResponse> {
     let office = call.resolve_office(&message.office);
-    let command = Command::Outside(external::event_from(message.event)?);
+    let mut event = external::event_from(message.event)?;
+    if call.earlier.outside_events_at_arrival {
+        event.at_ms = call.platform.now_ms();
+    }
+    let command = Command::Outside(event);
     match call.queue_command(&office, command).await? {
         (Reply::Outside(ticket), meta) => {
             let ticket = ticket.map(|ticket| convert::ticket(&office, &ticket));

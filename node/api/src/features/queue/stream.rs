@@ -170,8 +170,9 @@ impl QueueStreamer {
             self.checked_versions = None;
         }
         let (caller, directory) = (self.context.caller(), self.backend.query.world().directory.clone());
+        let sends_changes = is_outside(caller) && !self.backend.earlier.watch_only_booking_conflicts;
         let follows = |event: &Event| match event {
-            Event::BookingChanged(booking) => is_outside(caller) && is_own(&self.context, booking),
+            Event::BookingChanged(booking) => sends_changes && is_own(&self.context, booking),
             Event::Moved(moved) => sees_visits(&self.context, &directory, &moved.ticket.service),
             _ => false,
         };

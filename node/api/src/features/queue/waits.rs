@@ -96,7 +96,8 @@ pub(crate) async fn get_waits(
             number: ticket.ticket.number.clone(),
             expected_minutes: *minutes,
             ahead: 0,
-            outside_number: ticket.outside_number().to_owned(),
+            outside_number: if call.earlier.outside_events_at_arrival { "" } else { ticket.outside_number() }
+                .to_owned(),
         });
         let own = queue.tickets().find(|ticket| has_page && ticket.ticket.number == message.number);
         let link = own.zip(hall.directory.key()).map(|(ticket, key)| key.place_link(&office, &ticket.ticket));

@@ -58,20 +58,6 @@ pub fn scan(case: &Case, scan: &Scan, language: Language) -> v1::Scan {
     }
 }
 
-/// Removes the files with these ids from a scan.
-pub(super) fn without(mut scan: v1::Scan, ids: &[String]) -> v1::Scan {
-    let stays = |file: &v1::FileRef| !ids.contains(&file.id);
-    scan.files.retain(stays);
-    scan.undrawn.retain(stays);
-    scan.pages.retain(|page| !ids.contains(&page.file));
-    scan.signatures.retain(|one| one.file.iter().all(stays));
-    v1::Scan {
-        whole: scan.whole.filter(stays),
-        certified: scan.certified.filter(|one| one.file.iter().all(stays)),
-        ..scan
-    }
-}
-
 /// Describes a change of a scan for the case's history. The details include the file digests, so that a third
 /// party can verify which content was meant.
 pub(crate) fn describe(what: ChangeKind, scan: &Scan, language: Language) -> EventText {

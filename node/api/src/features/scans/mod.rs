@@ -7,7 +7,6 @@ pub mod pictures;
 
 use self::convert::turn_from;
 use crate::{
-    access::grants::is_outside,
     backend::unexpected_reply,
     call::{Call, NodeWrite, ReadCall, WriteCall},
     failure::{Failure, Result},
@@ -230,17 +229,33 @@ async fn list_scans(call: ReadCall, message: v1::ListScansRequest) -> Result<v1:
     let target = case_ref(&message.case_id)?;
     let call = call.read_barrier(message.read.as_ref()).await?;
     let case = call.readable_case(&target.id)?;
-    let mut scans = Vec::new();
+    let mut response =
+        v1::ListScansResponse { meta: call.read_meta_at(case.applied_index), ..Default::default() };
     for scan in case.value.scans() {
+        let whole = convert::scan(&case.value, scan, call.context.language);
+        let Some(reader) = call.outsider(call.caller()) else {
+            response.scans.push(whole);
+            continue;
+        };
         let mut withheld = Vec::new();
-        for file in scan.referenced().filter(|_| is_outside(call.caller())) {
+        for file in scan.referenced() {
             if !call.gives_file(call.caller(), &case.value, file.id)? {
                 withheld.push(file.id.to_string());
             }
         }
-        if withheld.is_empty() || withheld.len() < scan.referenced().count() {
-            scans.push(convert::without(convert::scan(&case.value, scan, call.context.language), &withheld));
+        let has_none = !withheld.is_empty() && withheld.len() == scan.referenced().count();
+        // An outsider's view of the case omits the documents of a revoked decision.
+        if has_none
+            && case.value.documents().any(|one| one.number == scan.document && case.value.is_superseded(one))
+        {
+            continue;
+        }
+        if !withheld.is_empty() {
+            response.withheld_documents.push(scan.document);
+        }
+        if !has_none || call.earlier.list_withheld_files {
+            response.scans.push(reader.scan(whole, &withheld));
         }
     }
-    Ok(v1::ListScansResponse { meta: call.read_meta_at(case.applied_index), scans })
+    Ok(response)
 }

@@ -101,6 +101,7 @@ async fn show(
                 }
             }
             @if !case.batch.is_empty() && case.ledger.is_some() {
+                input type="hidden" name="batch_offered" value="1";
                 label.one { input type="checkbox" name="batch" value="1" checked; (l.t("Исправить во всех открытых делах этого приёма с теми же участниками", "Correct all open cases of this reception that have the same parties")) }
             }
             (field(Field {
@@ -235,7 +236,9 @@ async fn save(
         complete: true,
         party_ids: Vec::new(),
     };
-    let warnings = match form.contains_key("batch") {
+    // Version 0.3.0 had no box, and always corrected the batch. Its post looks like one of 0.4.0 with the box unticked.
+    let is_implied = signed.visit.app.settings.correct_whole_batch && !form.contains_key("batch_offered");
+    let warnings = match form.contains_key("batch") || is_implied {
         true => signed
             .call(v1::CorrectBatchRequest { meta: request.meta.clone(), correction: Some(request) })
             .await

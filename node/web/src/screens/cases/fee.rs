@@ -143,19 +143,56 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Mar
 struct Payment {
     request: String,
     exemption: String,
-    shown_exemption: String,
-    replaces: String,
-    #[serde(alias = "further_reference")]
     reference: String,
-    #[serde(alias = "further_paid")]
     paid: String,
-    total: String,
-    assessed: String,
     checked: String,
+    /// The form that adds a payment has these names in place of `reference` and `paid`.
+    further_reference: Option<String>,
+    further_paid: Option<String>,
+    /// The fields that version 0.3.0 lacked. A post with any of them changes one payment, and any other states the whole record.
+    replaces: Option<String>,
+    shown_exemption: Option<String>,
+    total: Option<String>,
+    assessed: Option<String>,
+    /// The recorded payments, to which the form of version 0.3.0 adds a further one.
+    earlier_reference: String,
+    earlier_kopecks: u64,
     print: u32,
 }
 
 impl Payment {
+    fn changes_one_payment(&self) -> bool {
+        [&self.replaces, &self.shown_exemption, &self.total, &self.assessed]
+            .iter()
+            .any(|field| field.is_some())
+    }
+
+    /// Moves a further payment into `reference` and `paid`, together with the earlier ones if the post names them.
+    fn with_further(mut self, l: Language) -> PageResult<Self> {
+        self.reference = self.further_reference.take().unwrap_or(self.reference);
+        self.paid = self.further_paid.take().unwrap_or(self.paid);
+        if self.earlier_reference.is_empty() || self.changes_one_payment() {
+            return Ok(self);
+        }
+        let wrong = |field: &str, text: &str| PageError::new(l, "").with_field(field, text);
+        let reference = self.reference.trim();
+        if reference.is_empty() || self.earlier_reference.split(',').any(|one| one.trim() == reference) {
+            return Err(wrong(
+                "further_reference",
+                l.t(
+                    "Впишите номер платежа, которого ещё нет в деле",
+                    "Type a payment that the case does not have yet",
+                ),
+            ));
+        }
+        let paid = okno_application::kopecks(&self.paid).ok_or_else(|| {
+            wrong("further_paid", l.t("Впишите сумму, например 350,50", "Type the sum, such as 350.50"))
+        })?;
+        self.reference = format!("{}, {reference}", self.earlier_reference);
+        self.paid = labels::typed_sum(self.earlier_kopecks.saturating_add(paid));
+        Ok(self)
+    }
+
     /// Returns the sum paid. A payment needs both its sum and its reference, and an exemption alone neither.
     fn kopecks(&self, l: Language) -> PageResult<u64> {
         let wrong = |field: &str, text: &str| PageError::new(l, "").with_field(field, text);
@@ -174,7 +211,9 @@ impl Payment {
 
 async fn record(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Payment>) -> PageResult {
     let (l, meta, case_id) = (signed.l, forms::meta(&form.request, 0), id.clone());
-    let sum = |name, text: &str| {
+    let form = form.with_further(l)?;
+    let sum = |name, text: &Option<String>| {
+        let text = text.as_deref().unwrap_or_default();
         let wrong = || {
             PageError::new(l, "")
                 .with_field(name, l.t("Впишите сумму, например 350,50", "Type the sum, such as 350.50"))
@@ -182,8 +221,10 @@ async fn record(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Payme
         (!text.trim().is_empty()).then(|| okno_application::kopecks(text).ok_or_else(wrong)).transpose()
     };
     let (paid_kopecks, checked) = (form.kopecks(l)?, !form.checked.is_empty());
-    let Payment { exemption, reference, replaces, .. } = form;
-    let warnings = if signed.has_level(LEDGERS_LEVEL) {
+    let changes_one_payment = form.changes_one_payment() && signed.has_level(LEDGERS_LEVEL);
+    let Payment { exemption, reference, replaces, shown_exemption, .. } = form;
+    let warnings = if changes_one_payment {
+        let (replaces, shown_exemption) = (replaces.unwrap_or_default(), shown_exemption.unwrap_or_default());
         let payment = Some(v1::CasePayment {
             reference,
             paid_kopecks,
@@ -191,7 +232,7 @@ async fn record(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Payme
             checked,
         });
         let (exemption, assessed_kopecks) =
-            (Some(exemption).filter(|own| *own != form.shown_exemption), sum("assessed", &form.assessed)?);
+            (Some(exemption).filter(|own| *own != shown_exemption), sum("assessed", &form.assessed)?);
         signed
             .call(v1::PutPaymentRequest { meta, case_id, payment, replaces, exemption, assessed_kopecks })
             .await?

@@ -153,8 +153,14 @@ async fn list(signed: &SignedIn, area: Area, by: By) -> PageResult<SearchResults
     let (mut found, mut page_token) = (SearchResults::default(), String::new());
     for _ in 0..PAGES_MAX {
         let page_size = u32::try_from(most - found.cases.len()).unwrap_or(u32::MAX).min(RESULTS_MAX);
-        let request =
-            v1::ListCasesRequest { filter: filter.clone(), page_size, page_token, suggest: true, read: None };
+        let request = v1::ListCasesRequest {
+            filter: filter.clone(),
+            page_size,
+            page_token,
+            suggest: true,
+            only_own: false,
+            read: None,
+        };
         let page = signed.call(request).await?;
         found.cases.extend(page.cases);
         (page_token, found.similar) = (page.next_page_token, page.similar_names);

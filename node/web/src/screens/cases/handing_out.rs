@@ -209,7 +209,7 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
         prints::list(&signed, &id),
         region::whereabouts(&signed, &case)
     );
-    let batch = if case.ledger.is_some() { batch::others(&signed, &case).await? } else { Vec::new() };
+    let batch = batch::others(&case);
     let (printed, unloaded) = optional(printed, l.t("напечатанные бланки", "the printed forms"));
     let copied = printed.iter().any(|print| print.form == "paper-copy");
     let today = time::today(signed.office()?.utc_offset_minutes);
@@ -228,7 +228,7 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
                     (recipient::fields(l, &case.applicants, today))
                     (copies(l, &case))
                     input type="hidden" name=(forms::SEEN) value=(digest(&case));
-                    (originals(&signed, &case, &batch))
+                    (originals(&signed, &case, batch))
                     @if batch.iter().any(|one| is_pending(one.state())) {
                         fieldset #batch {
                             legend { (l.t("Вместе с этим делом выдаются", "Handed out with this case")) }

@@ -84,8 +84,10 @@ async fn print_all(
     let mut all = vec![(receipt.0.clone(), html! {}); case.applicants.len()];
     all.push(receipt);
     all.extend(sheets_of(&signed, &cases, &["application", "consent"]).await?);
-    let batch = batch::others(&signed, &case).await?.into_iter().filter(|one| !one.number.is_empty());
-    all.extend(sheets_of(&signed, &Vec::from_iter(batch.map(|one| one.case_id)), &["application"]).await?);
+    let batch = batch::others(&case).iter().filter(|one| !one.number.is_empty());
+    all.extend(
+        sheets_of(&signed, &Vec::from_iter(batch.map(|one| one.case_id.clone())), &["application"]).await?,
+    );
     let (sheets, notes) = joined(all);
     if local_path(&query.back).is_none() {
         query.back = format!("/cases/{id}/receipt");

@@ -1,7 +1,6 @@
 //! Batches: one reception that opens a case for each of several objects. The cases share the parties, the other answers, the
 //! documents and their scans, one receipt and one hand-out.
 
-use super::{people, visits};
 use crate::prelude::*;
 use okno_application::{Answers, FieldType, Form, limits::BATCH_MAX, rules::answer_at, typed};
 use serde_json::Value;
@@ -127,15 +126,9 @@ pub fn input(l: Language, draft: &Fields, form: &Form) -> Markup {
     } }
 }
 
-/// Fetches the other cases of a case's batch.
-pub async fn others(signed: &SignedIn, case: &v1::Case) -> PageResult<Vec<v1::CaseSummary>> {
-    let party = case.applicants.first().map(people::write).unwrap_or_default();
-    let Some(number) = visits::number(&party).filter(|_| !case.batch.is_empty()) else {
-        return Ok(Vec::new());
-    };
-    let mut all = visits::cases_of(signed, number).await?;
-    all.retain(|one| one.batch == case.batch && one.office == case.office && one.case_id != case.case_id);
-    Ok(all)
+/// Returns the other cases of a case's batch.
+pub fn others(case: &v1::Case) -> &[v1::CaseSummary] {
+    case.ledger.as_ref().map_or(&[], |ledger| &ledger.batch)
 }
 
 #[cfg(test)]

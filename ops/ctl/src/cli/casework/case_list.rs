@@ -90,14 +90,20 @@ pub async fn run(session: &Session, args: ListArgs) -> Result<(), Failure> {
         ));
     };
     let searched = describe_filter(&by);
-    let request = ListCasesRequest {
+    let mut request = ListCasesRequest {
         read: session.read(),
         filter: Some(CaseFilter { by: Some(by) }),
         page_size: args.page_size,
         page_token: args.page_token,
-        suggest: false,
+        ..Default::default()
     };
-    let response = if args.all { session.list(request).await? } else { session.call(request).await? };
+    let mut response =
+        if args.all { session.list(request.clone()).await? } else { session.call(request.clone()).await? };
+    // A page may be empty although later ones are not.
+    while response.cases.is_empty() && !response.next_page_token.is_empty() {
+        request.page_token = response.next_page_token;
+        response = session.call(request.clone()).await?;
+    }
     if response.cases.is_empty() {
         eprintln!("no case was found {searched}");
     }

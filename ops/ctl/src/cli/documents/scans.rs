@@ -142,7 +142,11 @@ pub async fn run(session: &Session, command: ScanCommand) -> Result<(), Failure>
 }
 
 async fn list(session: &Session, case_id: String) -> Result<ListScansResponse, Failure> {
-    session.call(ListScansRequest { case_id, read: session.read() }).await
+    let response = session.call(ListScansRequest { case_id, read: session.read() }).await?;
+    for document in &response.withheld_documents {
+        eprintln!("oknoctl: document {document} has files that your grant does not let you download");
+    }
+    Ok(response)
 }
 
 /// Reports on standard error what the composed file `whole` or its pages do not have of the document's files.

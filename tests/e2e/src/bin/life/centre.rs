@@ -275,7 +275,7 @@ impl Centre {
                 filter: filter.clone(),
                 page_size: 8,
                 page_token: self.last_page.clone(),
-                suggest: false,
+                ..Default::default()
             };
             let page = self.officer().call(list).await.expect("the office's cases");
             rows.extend(page.cases);

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     case::{Case, Command, State, Step, StepKind, amend::explained, notices::Addresses},
     catalogue::Catalogue,
-    entity::Refusal,
+    entity::{Principal, Refusal},
     refusal::{CORRECTION_IMPOSSIBLE, FIELD_INVALID},
 };
 
@@ -29,11 +29,27 @@ pub struct Intent {
 }
 
 impl Case {
+    /// Returns true if both cases are of one batch. Its key is free text, which strangers may choose too, so the cases must also
+    /// have one office, one owner and one first applicant.
     pub fn shares_batch_with(&self, other: &Self) -> bool {
+        let key = &self.root.details.batch;
         self.id != other.id
-            && !self.root.details.batch.is_empty()
-            && (&self.root.details.batch, &self.root.office)
-                == (&other.root.details.batch, &other.root.office)
+            && !key.is_empty()
+            && *key == other.root.details.batch
+            && self.root.office == other.root.office
+            && self.outside_opener() == other.outside_opener()
+            // A correction may have changed the order of the parties.
+            && self.has_first_applicant_of(other)
+            && other.has_first_applicant_of(self)
+    }
+
+    /// Returns who has opened the case, unless staff have. They act as one, because a colleague may continue a reception.
+    fn outside_opener(&self) -> Option<&Principal> {
+        self.root.opened.as_ref().map(|stamp| &stamp.by).filter(|by| by.kind != "operator")
+    }
+
+    fn has_first_applicant_of(&self, other: &Self) -> bool {
+        other.parties().first().is_some_and(|first| self.parties().iter().any(|own| own.is_same(first)))
     }
 
     /// Returns the id of the annulled case that this one continues.

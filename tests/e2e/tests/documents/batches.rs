@@ -1,0 +1,86 @@
+//! A batch's key is free text, so strangers may choose the same one. Their cases never meet.
+
+use okno_client::v1::{self, advance_case_request::Step};
+use okno_e2e::{
+    cluster::Cluster,
+    desk::{self, Desk},
+    office,
+    people::{self, QUIET_OFFICE as OFFICE},
+    queue,
+};
+use std::time::Duration;
+
+/// Submits a visitor's application in the batch "17", and has the officer accept it.
+async fn accepted(opener: &Desk, officer: &Desk, visitor: u32) -> v1::Case {
+    let application = Some(desk::open(OFFICE, visitor));
+    let submit = v1::SubmitApplicationRequest { application, batch: "17".into(), ..Default::default() };
+    let id = opener.call(submit).await.unwrap().case_id;
+    officer.step(&id, Step::Accept(v1::AcceptStep {})).await.unwrap();
+    office::receipt(officer, &id, Duration::ZERO).await.unwrap().case
+}
+
+#[tokio::test]
+async fn a_batch_has_only_the_cases_of_one_owner_and_one_applicant() {
+    let cluster = Cluster::start(1).await;
+    queue::wait_level(&cluster).await;
+    let (officer, head) =
+        (cluster.officer(), cluster.desk_with(&okno_e2e::channel::issue(&cluster, "operator", people::HEAD)));
+    let portal = cluster.desk("portal", "region");
+    let other_portal = cluster.desk_with(&okno_e2e::channel::issue(&cluster, "portal", "other"));
+    // Each case has the number of its batch. All visitors are namesakes with one birthday, and only their papers differ.
+    let mut cases = Vec::new();
+    for (batch, opener, visitor) in [
+        (1, &portal, 1),
+        (1, &portal, 1),
+        (2, &portal, 2),
+        (3, &other_portal, 1),
+        (4, &other_portal, 3),
+        (5, &officer, 1),
+        (5, &head, 1),
+        (6, &officer, 4),
+    ] {
+        cases.push((batch, accepted(opener, &officer, visitor).await));
+    }
+
+    for (batch, case) in &cases {
+        let print = v1::PrintCaseFormRequest {
+            case_id: case.case_id.clone(),
+            form: "receipt".into(),
+            ..Default::default()
+        };
+        let receipt = officer.call(print).await.unwrap().sheet.replace([' ', '\u{a0}'], "");
+        let listed = officer.case(&case.case_id).await.unwrap().ledger.unwrap().batch;
+        for (other_batch, other) in cases.iter().filter(|(_, other)| other.case_id != case.case_id) {
+            let is_member = batch == other_batch;
+            let places = format!("batches {batch} and {other_batch}");
+            assert_eq!(receipt.contains(&other.number), is_member, "the receipt: {places}");
+            assert_eq!(
+                listed.iter().any(|one| one.case_id == other.case_id),
+                is_member,
+                "the list: {places}"
+            );
+        }
+    }
+
+    // A correction of the first batch reaches neither the other portal's case of that person, nor the staff's.
+    let mut person = people::person(1);
+    person.name.as_mut().unwrap().last_name = "Исправленцев".into();
+    let applicants =
+        vec![v1::Applicant { kind: Some(v1::applicant::Kind::Person(person)), role: String::new() }];
+    let correction = v1::CorrectApplicantsRequest {
+        case_id: cases[0].1.case_id.clone(),
+        applicants,
+        reason: "Опечатка".into(),
+        ..Default::default()
+    };
+    officer.call(v1::CorrectBatchRequest { meta: None, correction: Some(correction) }).await.unwrap();
+    for (batch, case) in &cases {
+        let is_changed = officer.case(&case.case_id).await.unwrap().applicants != case.applicants;
+        assert_eq!(is_changed, *batch == 1, "batch {batch}");
+    }
+
+    let advance = Some(desk::advance(&cases[0].1.case_id, Step::SendToAuthority(Default::default())));
+    let with_case_ids = vec![cases[2].1.case_id.clone()];
+    let refused = officer.call(v1::TakeStepRequest { advance, with_case_ids, ..Default::default() }).await;
+    assert!(refused.unwrap_err().problem().details.contains_key("with_case_ids"));
+}
