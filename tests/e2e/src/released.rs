@@ -96,28 +96,34 @@ impl<'a> Callers<'a> {
         self.cluster
     }
 
-    /// Returns the gRPC channel of a caller. A connector's certificate is issued on first use; other callers
-    /// use the development cluster's.
+    /// Returns the gRPC channel of a caller. If the development cluster has no certificate for it, one is issued.
     fn channel(&self, who: &str) -> Channel {
         let connect = || {
-            let pair = match who.strip_prefix("connector/") {
-                Some(id) => channel::certificate(self.cluster, id),
-                None => self.cluster.file.identities.get(who).expect("a caller of the cluster").clone(),
+            let (kind, id) = who.split_once('/').expect("a kind and an id");
+            let pair = match self.cluster.file.identities.get(who) {
+                Some(pair) => pair.clone(),
+                None => channel::issue(self.cluster, kind, id),
             };
             desk::channel(&self.cluster.file, &pair, self.cluster.entry(1))
         };
         self.channels.borrow_mut().entry(who.to_owned()).or_insert_with(connect).clone()
     }
 
-    fn method(&self, name: &str) -> MethodDescriptor {
+    /// Finds a method by its name, such as `CaseService/GetCase`.
+    pub fn method(&self, name: &str) -> MethodDescriptor {
         let (service, method) = name.split_once('/').expect("a service and a method");
         let service = self.contracts.get_service_by_name(&format!("okno.v1.{service}"));
         let mut methods = service.iter().flat_map(|service| service.methods().collect::<Vec<_>>());
         methods.find(|found| found.name() == method).unwrap_or_else(|| panic!("{name} is no method"))
     }
 
-    /// Makes a call in a single attempt, without the client library.
+    /// Makes a call, and returns the responses as JSON.
     pub async fn call(&self, question: &RecordedCall) -> Result<Vec<Value>, Status> {
+        Ok(self.messages(question).await?.iter().map(as_json).collect())
+    }
+
+    /// Makes a call in a single attempt, without the client library.
+    pub async fn messages(&self, question: &RecordedCall) -> Result<Vec<DynamicMessage>, Status> {
         let method = self.method(&question.method);
         let request = DynamicMessage::deserialize(method.input(), question.request.clone())
             .unwrap_or_else(|error| panic!("{question:?}: {error}"));
@@ -129,7 +135,7 @@ impl<'a> Callers<'a> {
             let mut answer =
                 DynamicMessage::decode(method.output(), bytes).expect("a message of the contracts");
             clear_volatile(&mut answer);
-            as_json(&answer)
+            answer
         };
         Ok(answers.iter().map(|answer| read(answer)).collect())
     }
@@ -175,7 +181,7 @@ fn clear_volatile(message: &mut DynamicMessage) {
 
 /// Serialises a message as `oknoctl -o json` does: protobuf field names, explicit defaults and 64-bit
 /// integers as numbers.
-fn as_json(message: &DynamicMessage) -> Value {
+pub fn as_json(message: &DynamicMessage) -> Value {
     let options = SerializeOptions::new()
         .use_proto_field_name(true)
         .skip_default_fields(false)

@@ -1,27 +1,28 @@
-//! `record-release NAME FOLDER [young]` records a release for later compatibility tests
-//! (`scripts/record-release.sh`).
+//! Records a release for later compatibility tests, and replays its journeys. `docs/contributor/releases.md` is the manual.
 //!
-//! The node binary that `OKNO_BIN` names plays a fictitious fortnight of a small centre. It is stopped in the
-//! middle of a working day, restarted and queried for everything. FOLDER then holds its data directory, the
-//! report of `okno verify` and every response. NAME selects its contracts in `proto/released/`.
+//! NAME selects the release's contracts in `proto/released/`, and `OKNO_BIN_DIR` the programs that run.
 //!
-//! `young` records a cluster that was stopped before it reached its release's feature level, and so stayed
-//! below it.
+//! With `data`, the node plays a fictitious fortnight of a small centre. It is stopped in the middle of a working
+//! day, restarted and queried for everything. FOLDER then holds its data directory, the report of `okno verify` and
+//! every response. `young` records a cluster that was stopped before it reached its release's feature level, and so
+//! stayed below it. The other commands are those of [`journeys`].
 //!
-//! The node and its callers run on a fake clock, so the fortnight is the same for every release.
+//! The node and its callers run on a fake clock, so the days are the same for every release.
 
 mod cases;
 mod exchange;
 mod hall;
+mod journeys;
 mod queries;
 mod recorder;
 
+use journeys::corrections::Corrections;
 use okno_e2e::{
     PATIENCE,
     cluster::{Cluster, binary},
     eventually,
     plan::Plan,
-    released::{Record, at, contracts, now, verified},
+    released::{Record, at, contracts, has_own_clock, now, verified},
 };
 use recorder::Recorder;
 use std::{
@@ -31,6 +32,8 @@ use std::{
     time::Duration,
 };
 
+const USAGE: &str = "usage: record-release data NAME FOLDER [young] | journeys NAME SOURCES FOLDER \
+                     | replay [NAME [uncorrected]] | coverage";
 /// A Monday, when the centre opens; the office is seven hours ahead.
 const FOUNDED: &str = "2026-11-09T02:10:00Z";
 const RUN_MAX: Duration = Duration::from_secs(600);
@@ -51,28 +54,43 @@ fn pass_until(text: &str) {
 async fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    match arguments[..] {
-        ["at-work", name, folder] => record(name, Path::new(folder), false).await,
-        ["at-work", name, folder, "young"] => record(name, Path::new(folder), true).await,
-        [_, _] | [_, _, "young"] => {
-            let again = [&["at-work"], &arguments[..]].concat();
-            match at(moment(FOUNDED), &again, RUN_MAX).await {
-                Ok(said) => print!("{said}"),
-                Err(said) => {
-                    eprintln!("{said}");
-                    return ExitCode::FAILURE;
-                }
-            }
+    let result = match arguments[..] {
+        ["data", _, _] | ["data", _, _, "young"] if !has_own_clock() => again_at(FOUNDED, &arguments).await,
+        ["data", name, folder] => record(name, Path::new(folder), false).await,
+        ["data", name, folder, "young"] => record(name, Path::new(folder), true).await,
+        ["journeys", _, _, _] if !has_own_clock() => again_at(journeys::RECORDED_AT, &arguments).await,
+        ["journeys", name, sources, folder] => {
+            journeys::record::all(name, Path::new(sources), Path::new(folder)).await
         }
+        ["replay"] => journeys::replay::all_releases().await,
+        ["replay", name] => journeys::replay::release(name, &Corrections::of(name)).await,
+        ["replay", name, "uncorrected"] => journeys::replay::release(name, &Corrections::default()).await,
+        // A replay starts this command under its clock, once for each of its passes.
+        ["pass", name, pass, settings, output] if has_own_clock() => {
+            journeys::replay::pass(name, pass, settings, Path::new(output)).await
+        }
+        ["coverage"] => journeys::coverage::check(),
         _ => {
-            eprintln!("usage: record-release NAME FOLDER [young]");
+            eprintln!("{USAGE}");
             return ExitCode::from(2);
         }
+    };
+    match result {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(problem) => {
+            eprintln!("{problem}");
+            ExitCode::FAILURE
+        }
     }
-    ExitCode::SUCCESS
 }
 
-async fn record(name: &str, folder: &Path, young: bool) {
+/// Runs this program again under a fake clock, and prints its output.
+async fn again_at(start: &str, arguments: &[&str]) -> Result<(), String> {
+    print!("{}", at(moment(start), arguments, RUN_MAX).await?);
+    Ok(())
+}
+
+async fn record(name: &str, folder: &Path, young: bool) -> Result<(), String> {
     let mut cluster = Cluster::prepare_as(&Plan::of(1));
     if young {
         stay_young(&mut cluster).await;
@@ -106,6 +124,7 @@ async fn record(name: &str, folder: &Path, young: bool) {
     let text = serde_json::to_string_pretty(&record).expect("JSON") + "\n";
     fs::write(folder.join("record.json"), text).expect("the folder is writable");
     println!("{} answers in {}", answers.len(), folder.display());
+    Ok(())
 }
 
 /// Two working weeks up to the middle of a day.
