@@ -1,8 +1,9 @@
-//! Compatibility between releases: recorded data directories and rolling upgrades.
+//! Compatibility between releases: recorded data directories and journeys, and rolling upgrades.
 
 mod deadlines;
 mod earlier;
 mod erasure;
 mod frozen;
+mod journeys;
 mod released;
 mod upgrade;

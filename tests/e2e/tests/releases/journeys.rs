@@ -1,0 +1,21 @@
+//! Replays the calls and posts that were recorded with each release's own programs (docs/contributor/releases.md).
+
+use okno_e2e::{cluster::sibling, process::Process};
+use std::process::Command;
+
+fn record_release(command: &str) {
+    let mut program = Command::new(sibling("record-release"));
+    program.arg(command);
+    let status = Process::start(program, "record-release").unwrap().wait();
+    assert!(status.success(), "record-release {command} failed");
+}
+
+#[test]
+fn released_calls_and_posts_keep_their_meaning() {
+    record_release("replay");
+}
+
+#[test]
+fn every_released_method_and_post_that_changes_a_case_is_recorded() {
+    record_release("coverage");
+}
