@@ -10,9 +10,14 @@ use okno_e2e::{
 };
 use std::time::Duration;
 
-/// Submits a visitor's application in the batch "17", and has the officer accept it.
-async fn accepted(opener: &Desk, officer: &Desk, visitor: u32) -> v1::Case {
-    let application = Some(desk::open(OFFICE, visitor));
+/// Submits an application in the batch "17", and has the officer accept it.
+async fn accepted(opener: &Desk, officer: &Desk, people: &[v1::Person]) -> v1::Case {
+    let applicant = |person: &v1::Person| v1::Applicant {
+        kind: Some(v1::applicant::Kind::Person(person.clone())),
+        role: String::new(),
+    };
+    let applicants = people.iter().map(applicant).collect();
+    let application = Some(v1::OpenCaseRequest { applicants, ..desk::open(OFFICE, 0) });
     let submit = v1::SubmitApplicationRequest { application, batch: "17".into(), ..Default::default() };
     let id = opener.call(submit).await.unwrap().case_id;
     officer.step(&id, Step::Accept(v1::AcceptStep {})).await.unwrap();
@@ -39,7 +44,7 @@ async fn a_batch_has_only_the_cases_of_one_owner_and_one_applicant() {
         (5, &head, 1),
         (6, &officer, 4),
     ] {
-        cases.push((batch, accepted(opener, &officer, visitor).await));
+        cases.push((batch, accepted(opener, &officer, &[people::person(visitor)]).await));
     }
 
     for (batch, case) in &cases {
@@ -83,4 +88,69 @@ async fn a_batch_has_only_the_cases_of_one_owner_and_one_applicant() {
     let with_case_ids = vec![cases[2].1.case_id.clone()];
     let refused = officer.call(v1::TakeStepRequest { advance, with_case_ids, ..Default::default() }).await;
     assert!(refused.unwrap_err().problem().details.contains_key("with_case_ids"));
+}
+
+#[tokio::test]
+async fn a_receipt_has_no_code_of_a_case_to_which_one_of_its_readers_is_a_stranger() {
+    let cluster = Cluster::start(1).await;
+    queue::wait_level(&cluster).await;
+    let (officer, portal, person) = (cluster.officer(), cluster.desk("portal", "region"), people::person);
+    let without_snils = |n| v1::Person { snils: String::new(), ..person(n) };
+    let twin_passport =
+        v1::Person { snils: people::snils(99), birth_date: "1955-05-05".into(), ..person(31) };
+    // The two cases' parties, whether they are a batch, and whether each one's receipt lists the other.
+    for (parties, is_batch, lists) in [
+        ([vec![person(1), person(2)], vec![person(1), person(3)]], false, [false, false]),
+        ([vec![person(11)], vec![person(12), person(11)]], true, [true, false]),
+        ([vec![without_snils(21)], vec![without_snils(22)]], false, [false, false]),
+        ([vec![person(31)], vec![twin_passport]], false, [false, false]),
+    ] {
+        let cases =
+            [accepted(&portal, &officer, &parties[0]).await, accepted(&portal, &officer, &parties[1]).await];
+        for (own, other) in [(0, 1), (1, 0)] {
+            let case_id = cases[own].case_id.clone();
+            assert_eq!(
+                officer.case(&case_id).await.unwrap().ledger.unwrap().batch.len(),
+                usize::from(is_batch),
+                "{parties:?}"
+            );
+            let print = v1::PrintCaseFormRequest { case_id, form: "receipt".into(), ..Default::default() };
+            let receipt = officer.call(print).await.unwrap().sheet.replace([' ', '\u{a0}'], "");
+            assert_eq!(receipt.contains(&cases[other].number), lists[own], "{own} of {parties:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_withdrawn_case_passes_its_original_to_one_that_has_gained_a_party() {
+    let cluster = Cluster::start(1).await;
+    queue::wait_level(&cluster).await;
+    let (officer, mut ids) = (cluster.officer(), Vec::new());
+    for applicants in [vec![people::visitor(1)], vec![people::visitor(2), people::visitor(1)]] {
+        let entry = v1::AddDocumentRequest {
+            kind: "title".into(),
+            form: v1::DocumentForm::Original.into(),
+            ..desk::document("", "Договор 1")
+        };
+        let submit = v1::SubmitApplicationRequest {
+            application: Some(v1::OpenCaseRequest { applicants, ..desk::open(OFFICE, 0) }),
+            documents: vec![v1::SubmittedDocument { entry: Some(entry), files: Vec::new() }],
+            batch: "17".into(),
+            ..Default::default()
+        };
+        ids.push(officer.call(submit).await.unwrap().case_id);
+    }
+    let withdraw = Step::Withdraw(v1::WithdrawStep { reason: "Передумал".into() });
+    for (step, with_case_ids) in
+        [(Step::Accept(v1::AcceptStep {}), vec![ids[1].clone()]), (withdraw, Vec::new())]
+    {
+        let advance = Some(desk::advance(&ids[0], step));
+        officer.call(v1::TakeStepRequest { advance, with_case_ids, ..Default::default() }).await.unwrap();
+    }
+    let mut holders = Vec::new();
+    for id in &ids {
+        let paper = officer.case(id).await.unwrap().obligations.unwrap().papers.remove(0);
+        holders.push((paper.holder(), paper.held_by));
+    }
+    assert_eq!(holders, [(v1::PaperHolder::Case, ids[1].clone()), (v1::PaperHolder::Centre, String::new())]);
 }

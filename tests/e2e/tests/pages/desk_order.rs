@@ -140,6 +140,10 @@ async fn a_lost_passport_is_parked_corrected_and_owes_the_same_everywhere() {
     let third = cluster.officer().open(2).await.expect("a case");
     let refused = cluster.officer().call(record(&third, 500_000)).await.expect_err("a refund claims it");
     assert_eq!(refused.reason(), "PAYMENT_CONFLICT");
+    let (application, fee) = (Some(desk::open(people::QUIET_OFFICE, 3)), Some(record("", 500_000)));
+    let refused =
+        cluster.officer().call(v1::SubmitApplicationRequest { application, fee, ..Default::default() }).await;
+    assert_eq!(refused.expect_err("a refund claims it").reason(), "PAYMENT_CONFLICT");
 
     clerk.go("/status").await;
     fill_all(&clerk, &[("number", &case.number), ("code", &case.receipt_code)]);

@@ -1,4 +1,4 @@
-//! Programs that were written against 0.2.0 work, with the settings that the upgrade steps name.
+//! Programs that were written against earlier releases work, with the settings that the upgrade steps name.
 
 use crate::{
     pages::{fill_all, find_service, officer},
@@ -8,6 +8,7 @@ use crate::{
 use okno_client::v1;
 use okno_e2e::{
     desk,
+    pages::Request,
     people::{self, QUIET_OFFICE as OFFICE},
     queue,
 };
@@ -104,4 +105,35 @@ async fn settings_and_flags_bring_back_the_behaviour_of_the_second_version() {
         v1::GetPublicationRequest { part: v1::PublicationPart::Services.into(), ..Default::default() };
     let published = admin.call(request).await.unwrap().services;
     assert!(!published.is_empty() && published.iter().all(|service| service.code != "garage"));
+}
+
+/// A script may leave out the blank fields of 0.4.0, or send those of 0.3.0. Neither may cost the case a payment or its total.
+#[tokio::test]
+async fn a_further_payment_keeps_the_earlier_ones_in_the_form_of_either_release() {
+    let cluster = centre_with(1, |_| {}).await;
+    queue::wait_level(&cluster).await;
+    let (staff, clerk) = (cluster.officer(), officer(&cluster, 1, 1).await);
+    let of_third_version = [("earlier_reference", "Т-2"), ("earlier_kopecks", "300000"), ("checked", "1")];
+    for (visitor, more, checked) in [(1, &[][..], false), (2, &of_third_version[..], true)] {
+        let case_id = staff.open(visitor).await.unwrap();
+        let first = v1::CasePayment {
+            reference: format!("Т-{visitor}"),
+            paid_kopecks: 300_000,
+            total_kopecks: 700_000,
+            checked: false,
+        };
+        let put = v1::PutPaymentRequest {
+            case_id: case_id.clone(),
+            payment: Some(first.clone()),
+            ..Default::default()
+        };
+        staff.call(put).await.unwrap();
+
+        let (id, reference) = (desk::request_id().to_string(), format!("Д-{visitor}"));
+        let fields = [("request", id.as_str()), ("further_reference", &reference), ("further_paid", "1000")];
+        clerk.send(Request::post(&format!("/cases/{case_id}/fee"), &[&fields[..], more].concat())).await;
+        let further = v1::CasePayment { reference, paid_kopecks: 100_000, total_kopecks: 0, checked };
+        let payments = staff.case(&case_id).await.unwrap().ledger.unwrap().payments;
+        assert_eq!(payments, [v1::CasePayment { checked, ..first }, further]);
+    }
 }

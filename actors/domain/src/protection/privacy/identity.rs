@@ -89,6 +89,12 @@ impl Party {
             || self.shares_name(other) && self.shares(other, "birth_date") && !self.differs_from(other)
     }
 
+    /// Is like [`Self::is_same`], but a doubt counts against: namesakes with different papers, or one number with different details.
+    pub(crate) fn is_surely(&self, other: &Self) -> bool {
+        let lacks_numbers = self.identifiers().is_empty() || other.identifiers().is_empty();
+        self.is_same(other) && !self.differs_from(other) && (lacks_numbers || self.shares_number(other))
+    }
+
     /// Returns true if `new` may be this member's corrected details. If both name and numbers differ, it is somebody else.
     fn resembles(&self, new: &Self) -> bool {
         let lacks_numbers = self.identifiers().is_empty() || new.identifiers().is_empty();

@@ -18,6 +18,7 @@ use okno_domain::{
             money::{Payment, PaymentChange},
         },
     },
+    entity::Entity,
     refusal::{PAYMENT_CONFLICT, PAYMENT_REUSED, Refusal, refuse},
     typed,
 };
@@ -77,16 +78,14 @@ impl Backend {
 impl Call {
     /// Refuses a change after which a case would spend money whose refund another case has applied for. An outside system
     /// learns nothing about other cases, and its report stays unchecked until an officer looks at it.
-    async fn expect_unrefunded(&self, id: &str, command: &Command) -> Result<()> {
+    pub(super) async fn expect_unrefunded(&self, id: &str, command: &Command) -> Result<()> {
         if crate::access::grants::is_outside(self.caller()) {
             return Ok(());
         }
         let target = case_ref(id)?;
         self.read_barrier(None).await?;
-        let Some(mut case) = self.blocking_read(|| self.query.case(&target.id))?.map(|read| read.value)
-        else {
-            return Ok(());
-        };
+        let stored = self.blocking_read(|| self.query.case(&target.id))?;
+        let mut case = stored.map_or_else(|| Case::empty(&target.id), |read| read.value);
         let known = self.rivals(&case)?;
         // The command itself gives any other refusal.
         if as_caller(self, &target, |domain| super::plans::try_on(&mut case, command, domain)).is_err() {

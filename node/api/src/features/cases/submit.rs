@@ -143,6 +143,17 @@ pub(super) async fn submit(
 
     let applicants = opening.applicants.clone();
     let case_bytes_max = call.files.settings.case_bytes_max.as_u64();
+    if is_paid {
+        let payment = Submission {
+            opening: Arc::new(opening.clone()),
+            documents: Vec::new(),
+            fee: record.clone(),
+            case_bytes_max,
+            is_final: false,
+            key: String::new(),
+        };
+        call.expect_unrefunded(&target.id, &Command::Submit(Box::new(payment))).await?;
+    }
     let is_keyed =
         message.case_id.is_empty() && is_outside(call.caller()) && call.platform.level() >= level::LEDGERS;
     let submission = |answers| Submission {

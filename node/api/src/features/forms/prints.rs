@@ -97,7 +97,8 @@ impl Backend {
         let belongs = |one: &&Case| {
             !one.is_annulled()
                 && !one.is_blocked()
-                && (form == Form::Receipt || recipient(one) == recipient(case))
+                // Each party gets the receipt, and so the access codes on it.
+                && if form == Form::Receipt { one.has_applicants_of(case) } else { recipient(one) == recipient(case) }
         };
         let row = |one: &Case| {
             Some(data::BatchCase {

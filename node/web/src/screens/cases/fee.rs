@@ -149,7 +149,7 @@ struct Payment {
     /// The form that adds a payment has these names in place of `reference` and `paid`.
     further_reference: Option<String>,
     further_paid: Option<String>,
-    /// The fields that version 0.3.0 lacked. A post with any of them changes one payment, and any other states the whole record.
+    /// Version 0.3.0 lacked these four fields.
     replaces: Option<String>,
     shown_exemption: Option<String>,
     total: Option<String>,
@@ -161,35 +161,37 @@ struct Payment {
 }
 
 impl Payment {
+    /// Returns true if the post adds or corrects one payment. Any other post is of version 0.3.0, and states the whole record.
     fn changes_one_payment(&self) -> bool {
-        [&self.replaces, &self.shown_exemption, &self.total, &self.assessed]
+        [&self.further_reference, &self.replaces, &self.shown_exemption, &self.total, &self.assessed]
             .iter()
             .any(|field| field.is_some())
     }
 
-    /// Moves a further payment into `reference` and `paid`, together with the earlier ones if the post names them.
+    /// Moves a further payment into `reference` and `paid`.
     fn with_further(mut self, l: Language) -> PageResult<Self> {
         self.reference = self.further_reference.take().unwrap_or(self.reference);
         self.paid = self.further_paid.take().unwrap_or(self.paid);
-        if self.earlier_reference.is_empty() || self.changes_one_payment() {
+        if self.earlier_reference.is_empty() {
             return Ok(self);
         }
-        let wrong = |field: &str, text: &str| PageError::new(l, "").with_field(field, text);
+        let wrong = |field: &str, text: &str| Err(PageError::new(l, "").with_field(field, text));
         let reference = self.reference.trim();
         if reference.is_empty() || self.earlier_reference.split(',').any(|one| one.trim() == reference) {
-            return Err(wrong(
-                "further_reference",
-                l.t(
-                    "Впишите номер платежа, которого ещё нет в деле",
-                    "Type a payment that the case does not have yet",
-                ),
-            ));
+            let text = l.t(
+                "Впишите номер платежа, которого ещё нет в деле",
+                "Type a payment that the case does not have yet",
+            );
+            return wrong("further_reference", text);
         }
-        let paid = okno_application::kopecks(&self.paid).ok_or_else(|| {
-            wrong("further_paid", l.t("Впишите сумму, например 350,50", "Type the sum, such as 350.50"))
-        })?;
-        self.reference = format!("{}, {reference}", self.earlier_reference);
-        self.paid = labels::typed_sum(self.earlier_kopecks.saturating_add(paid));
+        if okno_application::kopecks(&self.paid).is_none() {
+            return wrong(
+                "further_paid",
+                l.t("Впишите сумму, например 350,50", "Type the sum, such as 350.50"),
+            );
+        }
+        // That form repeats the exemption, and cannot change it.
+        self.shown_exemption = Some(self.exemption.clone());
         Ok(self)
     }
 
@@ -211,6 +213,7 @@ impl Payment {
 
 async fn record(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Payment>) -> PageResult {
     let (l, meta, case_id) = (signed.l, forms::meta(&form.request, 0), id.clone());
+    let changes_one_payment = form.changes_one_payment() && signed.has_level(LEDGERS_LEVEL);
     let form = form.with_further(l)?;
     let sum = |name, text: &Option<String>| {
         let text = text.as_deref().unwrap_or_default();
@@ -221,8 +224,7 @@ async fn record(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Payme
         (!text.trim().is_empty()).then(|| okno_application::kopecks(text).ok_or_else(wrong)).transpose()
     };
     let (paid_kopecks, checked) = (form.kopecks(l)?, !form.checked.is_empty());
-    let changes_one_payment = form.changes_one_payment() && signed.has_level(LEDGERS_LEVEL);
-    let Payment { exemption, reference, replaces, shown_exemption, .. } = form;
+    let Payment { exemption, mut reference, replaces, shown_exemption, .. } = form;
     let warnings = if changes_one_payment {
         let (replaces, shown_exemption) = (replaces.unwrap_or_default(), shown_exemption.unwrap_or_default());
         let payment = Some(v1::CasePayment {
@@ -233,17 +235,42 @@ async fn record(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Payme
         });
         let (exemption, assessed_kopecks) =
             (Some(exemption).filter(|own| *own != shown_exemption), sum("assessed", &form.assessed)?);
-        signed
-            .call(v1::PutPaymentRequest { meta, case_id, payment, replaces, exemption, assessed_kopecks })
-            .await?
-            .warnings
+        let put = v1::PutPaymentRequest { meta, case_id, payment, replaces, exemption, assessed_kopecks };
+        let warnings = signed.call(put).await?.warnings;
+        if checked && !form.earlier_reference.is_empty() {
+            check_earlier(&signed, &id, &form.request, &form.earlier_reference).await?;
+        }
+        warnings
     } else {
+        if !form.earlier_reference.is_empty() {
+            reference = format!("{}, {}", form.earlier_reference, reference.trim());
+        }
+        let paid_kopecks = paid_kopecks.saturating_add(form.earlier_kopecks);
         signed
             .call(v1::RecordFeeRequest { meta, case_id, paid_kopecks, exemption, reference, checked })
             .await?
             .warnings
     };
     Ok(super::remarks::then(&signed, &warnings, &format!("/cases/{id}")))
+}
+
+/// Marks the earlier payments as checked. On the form of version 0.3.0, the box of a further payment stood for all of them.
+async fn check_earlier(signed: &SignedIn, id: &str, request: &str, references: &str) -> PageResult<()> {
+    let payments = super::case(signed, id).await?.ledger.unwrap_or_default().payments;
+    let was_shown = |reference: &str| references.split(',').any(|one| one.trim() == reference.trim());
+    for (n, payment) in (1..).zip(payments) {
+        if !payment.checked && payment.reference.split(',').all(was_shown) {
+            let put = v1::PutPaymentRequest {
+                meta: forms::meta(request, n),
+                case_id: id.to_owned(),
+                replaces: payment.reference.clone(),
+                payment: Some(v1::CasePayment { checked: true, ..payment }),
+                ..Default::default()
+            };
+            signed.call(put).await?;
+        }
+    }
+    Ok(())
 }
 
 async fn cancel_refund(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Payment>) -> PageResult {

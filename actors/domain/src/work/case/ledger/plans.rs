@@ -30,7 +30,7 @@ pub struct Intent {
 
 impl Case {
     /// Returns true if both cases are of one batch. Its key is free text, which strangers may choose too, so the cases must also
-    /// have one office, one owner and one first applicant.
+    /// have one office, one owner and the same applicants.
     pub fn shares_batch_with(&self, other: &Self) -> bool {
         let key = &self.root.details.batch;
         self.id != other.id
@@ -38,9 +38,8 @@ impl Case {
             && *key == other.root.details.batch
             && self.root.office == other.root.office
             && self.outside_opener() == other.outside_opener()
-            // A correction may have changed the order of the parties.
-            && self.has_first_applicant_of(other)
-            && other.has_first_applicant_of(self)
+            // A correction may have added a party to one of them.
+            && (self.has_applicants_of(other) || other.has_applicants_of(self))
     }
 
     /// Returns who has opened the case, unless staff have. They act as one, because a colleague may continue a reception.
@@ -48,8 +47,10 @@ impl Case {
         self.root.opened.as_ref().map(|stamp| &stamp.by).filter(|by| by.kind != "operator")
     }
 
-    fn has_first_applicant_of(&self, other: &Self) -> bool {
-        other.parties().first().is_some_and(|first| self.parties().iter().any(|own| own.is_same(first)))
+    /// Returns true if the other case has applicants, and each of them is an applicant of this one.
+    pub fn has_applicants_of(&self, other: &Self) -> bool {
+        let (own, others) = (self.parties(), other.parties());
+        !others.is_empty() && others.iter().all(|party| own.iter().any(|one| one.is_surely(party)))
     }
 
     /// Returns the id of the annulled case that this one continues.
@@ -209,17 +210,17 @@ impl Case {
                 .map(|old| old.plan_shares(self, Vec::new()))
                 .unwrap_or_default();
         }
-        let Some(next) = usable
-            .find(|one| self.shares_batch_with(one) && one.is_open() && one.applicants == self.applicants)
-        else {
+        let open = Vec::from_iter(usable.filter(|one| self.shares_batch_with(one) && one.is_open()));
+        let twin = open.iter().find(|one| one.applicants == self.applicants);
+        let Some(next) = twin.or(open.first()) else {
             return Plan::new();
         };
         let mut plan = self.pass_originals(next);
-        for other in usable.filter(|one| self.shares_batch_with(one) && one.is_open()) {
+        for other in open.iter().filter(|one| one.id != next.id) {
             let refers = other.papers().filter(|(_, holder)| *holder == Holder::Case(self.id.to_string()));
             plan.extend(refers.filter_map(|(item, _)| other.place(item, Holder::Case(next.id.to_string()))));
         }
-        if next.choice().is_none() && self.restrictions().last_withdrawal_ms().is_none() {
+        if twin.is_some() && next.choice().is_none() && self.restrictions().last_withdrawal_ms().is_none() {
             let common = self.choices().into_iter().find(|choice| choice.to.party == 0);
             plan.extend(
                 common
