@@ -61,7 +61,7 @@ section! {
         /// Lets `WatchQueue` send a booking only when its conflict appears or clears, as version 0.3.0 did.
         watch_only_booking_conflicts: bool = false;
         /// Counts an outside queue's events at their arrival, and keeps its ticket numbers off the boards, as version 0.3.0 did.
-        /// A repeated event is then recognised only within an hour.
+        /// An id that arrives again on that day or the next is a repeat.
         outside_events_at_arrival: bool = false;
     }
 }

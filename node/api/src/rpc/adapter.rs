@@ -105,8 +105,9 @@ impl Adapter {
         };
         let (rule, language) = (context.rule, context.language);
         // The pages are of this version.
-        let is_page = context.session.is_some() || context.caller().kind == okno_infra::identity::Kind::Web;
-        let short_field_names = self.short_field_names && !is_page;
+        let is_page =
+            || context.session.is_some() || context.caller().kind == okno_infra::identity::Kind::Web;
+        let short_field_names = self.short_field_names && !is_page();
         Ok((
             Call {
                 rule,

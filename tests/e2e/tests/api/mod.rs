@@ -5,6 +5,6 @@ mod bad_input;
 mod certificates;
 mod honest;
 mod multiplex;
-mod outside;
+pub(crate) mod outside;
 mod portal;
 mod third_party;

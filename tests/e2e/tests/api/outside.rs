@@ -16,7 +16,7 @@ const SYSTEM: (&str, &str) = ("connector", "smev");
 const PORTAL: (&str, &str) = ("portal", "region");
 
 /// Stores a grant. One with a `service` includes all cases of that service.
-pub(super) async fn grant(cluster: &Cluster, (kind, id): (&str, &str), service: Option<&str>, actions: &str) {
+pub(crate) async fn grant(cluster: &Cluster, (kind, id): (&str, &str), service: Option<&str>, actions: &str) {
     let grant = v1::Grant {
         kind: kind.into(),
         id: id.into(),

@@ -98,12 +98,14 @@ async fn a_receipt_has_no_code_of_a_case_to_which_one_of_its_readers_is_a_strang
     let without_snils = |n| v1::Person { snils: String::new(), ..person(n) };
     let twin_passport =
         v1::Person { snils: people::snils(99), birth_date: "1955-05-05".into(), ..person(31) };
+    let corrected_birth = v1::Person { birth_date: "1980-02-28".into(), ..person(41) };
     // The two cases' parties, whether they are a batch, and whether each one's receipt lists the other.
     for (parties, is_batch, lists) in [
         ([vec![person(1), person(2)], vec![person(1), person(3)]], false, [false, false]),
         ([vec![person(11)], vec![person(12), person(11)]], true, [true, false]),
         ([vec![without_snils(21)], vec![without_snils(22)]], false, [false, false]),
         ([vec![person(31)], vec![twin_passport]], false, [false, false]),
+        ([vec![person(41)], vec![corrected_birth]], true, [true, true]),
     ] {
         let cases =
             [accepted(&portal, &officer, &parties[0]).await, accepted(&portal, &officer, &parties[1]).await];
@@ -122,7 +124,7 @@ async fn a_receipt_has_no_code_of_a_case_to_which_one_of_its_readers_is_a_strang
 }
 
 #[tokio::test]
-async fn a_withdrawn_case_passes_its_original_to_one_that_has_gained_a_party() {
+async fn a_withdrawn_case_passes_its_original_to_one_whose_parties_have_changed() {
     let cluster = Cluster::start(1).await;
     queue::wait_level(&cluster).await;
     let (officer, mut ids) = (cluster.officer(), Vec::new());
@@ -140,13 +142,21 @@ async fn a_withdrawn_case_passes_its_original_to_one_that_has_gained_a_party() {
         };
         ids.push(officer.call(submit).await.unwrap().case_id);
     }
-    let withdraw = Step::Withdraw(v1::WithdrawStep { reason: "Передумал".into() });
-    for (step, with_case_ids) in
-        [(Step::Accept(v1::AcceptStep {}), vec![ids[1].clone()]), (withdraw, Vec::new())]
-    {
+    let take = async |step, with_case_ids| {
         let advance = Some(desk::advance(&ids[0], step));
         officer.call(v1::TakeStepRequest { advance, with_case_ids, ..Default::default() }).await.unwrap();
-    }
+    };
+    take(Step::Accept(v1::AcceptStep {}), vec![ids[1].clone()]).await;
+    // The second case leaves the batch, and still refers to the first one's original.
+    let correction = v1::CorrectApplicantsRequest {
+        case_id: ids[1].clone(),
+        applicants: vec![people::visitor(2)],
+        reason: "Лишний участник".into(),
+        ..Default::default()
+    };
+    officer.call(correction).await.unwrap();
+    assert_eq!(officer.case(&ids[0]).await.unwrap().ledger.unwrap().batch, []);
+    take(Step::Withdraw(v1::WithdrawStep { reason: "Передумал".into() }), Vec::new()).await;
     let mut holders = Vec::new();
     for id in &ids {
         let paper = officer.case(id).await.unwrap().obligations.unwrap().papers.remove(0);

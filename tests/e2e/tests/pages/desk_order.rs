@@ -116,33 +116,41 @@ async fn a_lost_passport_is_parked_corrected_and_owes_the_same_everywhere() {
         format!("{:?}", cluster.officer().call(request).await.expect("a history"))
             .contains("corrected: Опечатка в месте рождения")
     );
+
+    // Nothing is refunded while another case claims the same payment.
+    let other =
+        cluster.officer().call(desk::open(people::QUIET_OFFICE, 1)).await.expect("a case").case_id.clone();
+    let record = |case_id: &str| v1::RecordFeeRequest {
+        case_id: case_id.into(),
+        reference: "777".into(),
+        paid_kopecks: 400_000,
+        ..Default::default()
+    };
+    cluster.officer().call(record(&other)).await.expect("a payment");
+    clerk.see("[data-tabs] a", "Пошлина");
+    clerk.press("Заявление о возврате").await;
+    clerk.see("#trouble", "зачтён в другом деле");
+    let no_payment = v1::RecordFeeRequest { case_id: other.clone(), ..Default::default() };
+    cluster.officer().call(no_payment).await.expect("a correction");
+    clerk.go(&format!("/cases/{}", case.case_id)).await;
     clerk.see("[data-tabs] a", "Пошлина");
     clerk.press("Заявление о возврате").await;
     let refund = clerk.printed_text();
     assert!(refund.contains("Прошу вернуть 600,00") && refund.contains("Примерова"), "{refund}");
 
-    // Nothing is refunded while another case has the same sum of the same payment.
-    let other =
-        cluster.officer().call(desk::open(people::QUIET_OFFICE, 1)).await.expect("a case").case_id.clone();
-    let record = |case_id: &str, paid_kopecks| v1::RecordFeeRequest {
-        case_id: case_id.into(),
-        reference: "777".into(),
-        paid_kopecks,
-        ..Default::default()
-    };
-    for id in [&other, &case.case_id] {
-        cluster.officer().call(record(id, 500_000)).await.expect("a payment");
-    }
-    clerk.go(&format!("/cases/{}", case.case_id)).await;
-    clerk.see("[data-tabs] a", "Пошлина");
-    clerk.press("Заявление о возврате").await;
-    clerk.see("#trouble", "зачтён в другом деле");
-    let third = cluster.officer().open(2).await.expect("a case");
-    let refused = cluster.officer().call(record(&third, 500_000)).await.expect_err("a refund claims it");
+    // After the application for a refund, no other case spends the payment.
+    let refused = cluster.officer().call(record(&other)).await.expect_err("a refund claims it");
     assert_eq!(refused.reason(), "PAYMENT_CONFLICT");
-    let (application, fee) = (Some(desk::open(people::QUIET_OFFICE, 3)), Some(record("", 500_000)));
+    let (application, fee) = (Some(desk::open(people::QUIET_OFFICE, 3)), Some(record("")));
     let refused =
         cluster.officer().call(v1::SubmitApplicationRequest { application, fee, ..Default::default() }).await;
+    assert_eq!(refused.expect_err("a refund claims it").reason(), "PAYMENT_CONFLICT");
+    // A portal learns nothing about other cases, so the refusal comes when an officer checks its report.
+    crate::api::outside::grant(&cluster, ("portal", "region"), None, "open-cases report-payments").await;
+    let portal = cluster.desk("portal", "region");
+    let ordered = portal.open(4).await.expect("a case");
+    portal.call(record(&ordered)).await.expect("a report");
+    let refused = cluster.officer().call(v1::RecordFeeRequest { checked: true, ..record(&ordered) }).await;
     assert_eq!(refused.expect_err("a refund claims it").reason(), "PAYMENT_CONFLICT");
 
     clerk.go("/status").await;

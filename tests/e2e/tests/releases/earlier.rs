@@ -137,3 +137,33 @@ async fn a_further_payment_keeps_the_earlier_ones_in_the_form_of_either_release(
         assert_eq!(payments, [v1::CasePayment { checked, ..first }, further]);
     }
 }
+
+#[tokio::test]
+async fn an_event_that_counts_at_its_arrival_is_a_repeat_after_hours() {
+    let mut cluster = okno_e2e::cluster::Cluster::start(1).await;
+    queue::wait_level(&cluster).await;
+    queue::configure(&cluster, |settings| {
+        settings.outside = vec![v1::OutsideSystem { system: "hall".into(), connectors: vec!["smev".into()] }];
+    })
+    .await;
+    let event = v1::OutsideEvent {
+        system: "hall".into(),
+        id: "1".into(),
+        ticket: "B-12".into(),
+        at: Some((std::time::SystemTime::now() - std::time::Duration::from_mins(90)).into()),
+        kind: v1::OutsideKind::Registered.into(),
+        purpose: v1::VisitPurpose::Apply.into(),
+        service: people::SERVICE.into(),
+        ..Default::default()
+    };
+    let report = v1::TellOutsideEventRequest { meta: None, office: OFFICE.into(), event: Some(event) };
+    // Without the setting, the event is stored with its own time, as if it had arrived then.
+    let first = cluster.desk("connector", "smev").call(report.clone()).await.unwrap().ticket;
+    assert!(first.is_some());
+
+    assert!(cluster.terminate(1).await.success());
+    cluster.set("clients.earlier", "outside_events_at_arrival", true);
+    cluster.start_node(1);
+    cluster.wait_ready().await;
+    assert_eq!(cluster.desk("connector", "smev").call(report).await.unwrap().ticket, first);
+}

@@ -89,10 +89,16 @@ impl Party {
             || self.shares_name(other) && self.shares(other, "birth_date") && !self.differs_from(other)
     }
 
-    /// Is like [`Self::is_same`], but a doubt counts against: namesakes with different papers, or one number with different details.
+    /// Is like [`Self::is_same`], but stricter. People with numbers must share one, and may differ in only one more detail, as after
+    /// the correction of a typo.
     pub(crate) fn is_surely(&self, other: &Self) -> bool {
-        let lacks_numbers = self.identifiers().is_empty() || other.identifiers().is_empty();
-        self.is_same(other) && !self.differs_from(other) && (lacks_numbers || self.shares_number(other))
+        if self.identifiers().is_empty() || other.identifiers().is_empty() {
+            return self.is_same(other);
+        }
+        let differs =
+            |path| !self.field(path).is_empty() && !other.field(path).is_empty() && !self.shares(other, path);
+        let differences = [!self.shares_name(other), differs("birth_date"), differs("snils")];
+        self.shares_number(other) && differences.into_iter().filter(|differs| *differs).count() <= 1
     }
 
     /// Returns true if `new` may be this member's corrected details. If both name and numbers differ, it is somebody else.

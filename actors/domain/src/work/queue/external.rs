@@ -202,6 +202,12 @@ impl ExternalEvent {
 }
 
 impl Queue {
+    /// Returns the time at which an event with this system and id was counted, if one arrived today or yesterday.
+    pub fn counted_at(&self, event: &ExternalEvent, today: Date) -> Option<i64> {
+        let seen_on = |day| self.seen.get(&seen_part(day, &event.system, &event.id));
+        seen_on(today).or_else(|| seen_on(plus_days(today, -1))).map(|seen| seen.happened_ms)
+    }
+
     pub(super) fn take_external(
         &self,
         event: &ExternalEvent,

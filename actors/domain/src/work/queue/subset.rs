@@ -3,6 +3,7 @@
 //! queries listed for that subset correctly, and must not be used for any others.
 
 use super::{Root, statistics};
+use crate::time::plus_days;
 use jiff::civil::Date;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,6 +28,8 @@ pub enum Subset {
     Forecast(Date),
     /// Supports [`super::Queue::text_of`] for this day.
     Texts(Date),
+    /// Supports [`super::Queue::counted_at`] on this day.
+    OutsideEvents(Date),
 }
 
 impl Subset {
@@ -45,6 +48,9 @@ impl Subset {
             Self::Consultations(day) => vec![of(&format!("consultation:{day}"))],
             Self::Forecast(day) => [Self::Hall.ranges(root), Self::Bookings(Some(day)).ranges(root)].concat(),
             Self::Texts(day) => vec![of(&format!("text:{day}"))],
+            Self::OutsideEvents(day) => {
+                [day, plus_days(day, -1)].map(|day| of(&format!("seen:{day}"))).into()
+            }
             Self::Statistics(from, to) if to < from => Vec::new(),
             Self::Statistics(from, to) => statistics::name_ranges(from, to).into(),
         }

@@ -6,7 +6,6 @@ use okno_domain::{
     case::{Event, InteragencyRequest},
     registry::AnyEvent,
 };
-use okno_infra::identity::Kind;
 
 enum Sentence {
     /// The staff's sentence, which must quote nothing but public fields.
@@ -16,7 +15,7 @@ enum Sentence {
 }
 
 /// Returns the sentence and the details that outsiders get for a kind of event. A detail such as `applicants[0].snils` is listed
-/// as `applicants`. `for_authority` is true for a connector, which may be the system of the authority that gets the set.
+/// as `applicants`. `for_authority` is true for the system of an authority, which gets the set.
 fn listed(kind: &str, for_authority: bool) -> (Sentence, &'static str) {
     use Sentence::{Own, Same};
     match kind {
@@ -59,7 +58,8 @@ fn listed(kind: &str, for_authority: bool) -> (Sentence, &'static str) {
             (Same, "document files whole signature request decision scan content")
         }
         "printed" | "print_signed" => (Same, "print form version file signed"),
-        // The way of the papers. Why a set is incomplete is written for the authority.
+        // The way of the papers. A recall, a misprint and the reason why a set is incomplete are written for the authority.
+        "papers_noted" if for_authority => (Same, ""),
         "placed" if for_authority => (Same, "transfer stands reason"),
         "set_sent" if for_authority => (Same, "asking files reason"),
         "placed" => (
@@ -127,7 +127,7 @@ impl Outsider<'_> {
             AnyEvent::Case(Event::LetterTaken(letter)) if self.serves(&letter.channel) => {
                 describe(event, language)
             }
-            _ => describe_public(event, language, self.caller.kind == Kind::Connector, |request| {
+            _ => describe_public(event, language, self.is_authority(), |request| {
                 self.reads_request(request, None)
             }),
         }

@@ -9,9 +9,12 @@ mod scans;
 
 pub(crate) use self::{case::progress, events::describe_for_anybody};
 
-use super::grants::is_outside;
+use super::grants::{is_outside, outside_rights};
 use crate::{backend::Backend, features::cases::convert::step_note};
-use okno_domain::case::{InteragencyRequest, Step};
+use okno_domain::{
+    case::{InteragencyRequest, Step},
+    grant::Action,
+};
 use okno_infra::identity::{Caller, Kind};
 
 /// Builds a message from the named fields of another one, and from the values after the semicolon. Other fields stay empty.
@@ -44,6 +47,14 @@ impl Outsider<'_> {
     /// Returns true if the reader is a connector of this channel, and so sees its messages anyway.
     fn serves(&self, channel: &str) -> bool {
         self.caller.kind == Kind::Connector && self.backend.query.channel_names(channel, &self.caller.id)
+    }
+
+    /// Returns true if the reader is a connector that may enter an authority's result.
+    fn is_authority(&self) -> bool {
+        let world = self.backend.query.world();
+        self.caller.kind == Kind::Connector
+            && outside_rights(self.caller, &world.directory)
+                .is_none_or(|grant| grant.allows(Action::EnterResult))
     }
 
     /// Returns true if the reader gets the texts of a request, which may be about other people than the applicant. `channel` is the

@@ -86,10 +86,16 @@ impl Call {
         self.read_barrier(None).await?;
         let stored = self.blocking_read(|| self.query.case(&target.id))?;
         let mut case = stored.map_or_else(|| Case::empty(&target.id), |read| read.value);
-        let known = self.rivals(&case)?;
+        let (mut known, before) = (self.rivals(&case)?, case.payments());
         // The command itself gives any other refusal.
         if as_caller(self, &target, |domain| super::plans::try_on(&mut case, command, domain)).is_err() {
             return Ok(());
+        }
+        // A conflict that the case already has does not stop a correction, but it stops the check of that payment.
+        for checked in case.payments().iter().filter(|payment| payment.checked) {
+            if before.iter().any(|earlier| earlier.is_same(checked) && !earlier.checked) {
+                known.retain(|other| !other.payments().iter().any(|payment| payment.is_same(checked)));
+            }
         }
         let is_refunded =
             |one: &Case| one.refunds().next().is_some() && known.iter().all(|other| other.id() != one.id());

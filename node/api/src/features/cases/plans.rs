@@ -27,8 +27,14 @@ use okno_runtime::CaseFilter;
 use std::collections::BTreeMap;
 
 impl Backend {
-    /// Returns the other cases of a case's batch. Those from below feature level 11 are found by their first applicant.
+    /// Returns the other cases of a case's batch.
     pub(crate) fn batch_beside(&self, case: &Case) -> Result<Vec<Case>> {
+        self.with_batch_key(case, |one| case.shares_batch_with(one))
+    }
+
+    /// Returns the wanted ones of the cases that may have this case's batch key. Those from below feature level 11 are found by
+    /// their first applicant.
+    fn with_batch_key(&self, case: &Case, is_wanted: impl Fn(&Case) -> bool) -> Result<Vec<Case>> {
         let (head, mut found) = (case.head(), BTreeMap::new());
         let keys = [Some(List::Batch.key(&head.details.batch)), head.applicant_keys.first().copied()];
         for key in keys.into_iter().flatten().filter(|_| !head.details.batch.is_empty()) {
@@ -37,8 +43,7 @@ impl Backend {
                 let page = self.blocking_read(|| {
                     self.query.list_cases(&CaseFilter::Applicant(key), after.as_ref(), BATCH_MAX)
                 })?;
-                let members =
-                    page.cases.into_iter().map(|read| read.value).filter(|one| case.shares_batch_with(one));
+                let members = page.cases.into_iter().map(|read| read.value).filter(|one| is_wanted(one));
                 found.extend(members.map(|one| ((convert::number(&one), one.id().to_owned()), one)));
                 after = page.next;
                 if after.is_none() {
@@ -57,7 +62,9 @@ impl Call {
         self.read_barrier(None).await?;
         let case = self.unchecked_case(&id)?.value;
         self.check_case(&case)?;
-        let (mut cases, scope) = (self.batch_beside(&case)?, self.scope()?);
+        let mut cases =
+            self.with_batch_key(&case, |one| case.shares_batch_with(one) || one.refers_to(&case))?;
+        let scope = self.scope()?;
         if let Some(old) = case.moved_from().filter(|_| self.platform.office().is_none()) {
             cases.extend(self.blocking_read(|| self.query.case(old))?.map(|read| read.value));
         }

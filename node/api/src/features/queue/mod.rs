@@ -454,7 +454,12 @@ async fn tell_outside_event(
     let office = call.resolve_office(&message.office);
     let mut event = external::event_from(message.event)?;
     if call.earlier.outside_events_at_arrival {
-        event.at_ms = call.platform.now_ms();
+        // A repeat keeps its first time, because the queue takes an id with another hour for a new event.
+        call.read_barrier(None).await?;
+        let today = call.office_day(&office);
+        let queue = call.blocking_read(|| call.query.queue(&office, Subset::OutsideEvents(today)))?;
+        let first_ms = queue.and_then(|queue| queue.value.counted_at(&event, today));
+        event.at_ms = first_ms.unwrap_or_else(|| call.platform.now_ms());
     }
     let command = Command::Outside(event);
     match call.queue_command(&office, command).await? {

@@ -16,7 +16,7 @@ use std::sync::Arc;
 const DAYS_AHEAD_MAX: u16 = 62;
 
 impl Backend {
-    fn office_day(&self, office: &str) -> Date {
+    pub(super) fn office_day(&self, office: &str) -> Date {
         let offset =
             self.query.world().directory.office(office).map_or(0, |office| office.utc_offset_minutes);
         local_date(self.wall_ms(), offset)

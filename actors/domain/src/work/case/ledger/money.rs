@@ -80,7 +80,7 @@ impl Payment {
         self.reference.split(',').filter_map(payment_key)
     }
 
-    pub(crate) fn is_same(&self, other: &Self) -> bool {
+    pub fn is_same(&self, other: &Self) -> bool {
         self.reference == other.reference || self.keys().any(|own| other.keys().any(|key| key == own))
     }
 }

@@ -53,6 +53,11 @@ impl Case {
         !others.is_empty() && others.iter().all(|party| own.iter().any(|one| one.is_surely(party)))
     }
 
+    /// Returns true if the other case accounts for one of this case's originals. That outlasts a correction which ends their batch.
+    pub fn refers_to(&self, other: &Self) -> bool {
+        self.papers().any(|(_, holder)| matches!(holder, Holder::Case(id) if id == other.id()))
+    }
+
     /// Returns the id of the annulled case that this one continues.
     pub fn moved_from(&self) -> Option<&str> {
         self.ledger().money.taken.as_ref().map(|(from, _)| from.as_str())
@@ -210,7 +215,9 @@ impl Case {
                 .map(|old| old.plan_shares(self, Vec::new()))
                 .unwrap_or_default();
         }
-        let open = Vec::from_iter(usable.filter(|one| self.shares_batch_with(one) && one.is_open()));
+        let open = Vec::from_iter(
+            usable.filter(|one| one.is_open() && (self.shares_batch_with(one) || one.refers_to(self))),
+        );
         let twin = open.iter().find(|one| one.applicants == self.applicants);
         let Some(next) = twin.or(open.first()) else {
             return Plan::new();
