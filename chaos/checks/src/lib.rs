@@ -29,6 +29,7 @@ pub mod linear;
 pub mod models;
 pub mod office;
 pub mod page;
+pub mod promises;
 pub mod random;
 pub mod report;
 pub mod requests;

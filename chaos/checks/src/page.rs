@@ -8,6 +8,7 @@ pub mod summary;
 mod text;
 mod timeline;
 
+use crate::promises::Verdict;
 use crate::report::{DrillReport, Outcome};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, fmt::Write};
@@ -214,6 +215,7 @@ fn article(page: &mut String, at: usize, drill: &DrillReport) {
         tile(page, "redundant again", &millis(drill.redundancy_ms), "");
         page.push_str("</dl>");
     }
+    promises(page, drill, summary::Language::English);
     invariants(page, drill);
     timeline::draw(page, &drill.timeline);
     let tables = [
@@ -223,6 +225,28 @@ fn article(page: &mut String, at: usize, drill: &DrillReport) {
     ];
     tables_of(page, &tables);
     page.push_str("</article>");
+}
+
+fn promises(page: &mut String, drill: &DrillReport, l: summary::Language) {
+    if drill.promises.is_empty() {
+        return;
+    }
+    let _ = write!(page, "<h3>{}</h3><ul class=\"checks\">", l.t("Постоянные гарантии", "Standing promises"));
+    for result in &drill.promises {
+        let (class, sign) = match result.verdict {
+            Verdict::Kept => ("held", "✓"),
+            Verdict::Broken => ("broken", "✗"),
+            Verdict::NotMeasured => ("skipped", "–"),
+        };
+        let text = result.text();
+        let text = Escaped(l.t(&text.ru, &text.en));
+        let _ = write!(page, "<li class=\"{class}\"><span class=\"sign\">{sign}</span><div>{text}");
+        for waiver in &result.waivers {
+            let _ = write!(page, "<p>{}</p>", Escaped(waiver));
+        }
+        page.push_str("</div></li>");
+    }
+    page.push_str("</ul>");
 }
 
 fn invariants(page: &mut String, drill: &DrillReport) {

@@ -1,6 +1,7 @@
 //! The report of a drill, which is written as JSON for programs and rendered as a page for people.
 
 use crate::invariants::CheckResult as Held;
+use crate::promises::{Promise, PromiseResult};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -43,6 +44,9 @@ pub struct DrillReport {
     /// The number of faults injected, by kind.
     pub injected: BTreeMap<String, u64>,
     pub invariants: Vec<Held>,
+    /// The results of the standing promises. It is empty if the drill ended before it could judge them.
+    #[serde(default)]
+    pub promises: Vec<PromiseResult>,
     /// Other measurements by name. Each name ends with its unit.
     pub figures: BTreeMap<String, f64>,
     pub timeline: Timeline,
@@ -73,12 +77,18 @@ impl DrillReport {
             errors: BTreeMap::new(),
             injected: BTreeMap::new(),
             invariants: Vec::new(),
+            promises: Vec::new(),
             figures: BTreeMap::new(),
             timeline: Timeline::default(),
             explanation: String::new(),
             took_ms: 0,
             live: None,
         }
+    }
+
+    /// Returns the result of a standing promise, if the drill has judged it.
+    pub fn promise(&self, promise: Promise) -> Option<&PromiseResult> {
+        self.promises.iter().find(|result| result.promise == promise)
     }
 
     /// Returns true if the counts of acknowledged, lost and duplicated writes are measurements.
@@ -111,7 +121,8 @@ pub struct Live {
     pub rehearsal: bool,
     /// False if the drill could not write canary records or read them back.
     pub loss_measured: bool,
-    /// The period whose acknowledged work was lost or, in a rehearsal, would have been lost.
+    /// The period whose acknowledged work the cluster lost or, in a rehearsal, a restore would have lost. After a fault, the
+    /// latter is the figure of the promise `archive`.
     pub rpo_ms: Option<u64>,
     pub rpo_limit_ms: u64,
     /// The time until the service worked again.

@@ -134,7 +134,7 @@ pub struct LiveArgs {
     #[arg(short, long, value_enum, default_value_t = Format::Text)]
     pub output: Format,
     /// How long a fault lasts, and how long a rehearsal measures the backup's lag
-    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = minutes)]
+    #[arg(long, value_name = "TIME", default_value = "20s", value_parser = minutes)]
     pub hold: Duration,
     /// Cause faults through ssh and systemd on the hosts of this inventory.json from `oknoctl deploy render`
     #[arg(long, value_name = "FILE", conflicts_with_all = ["stop_command", "start_command"], help_heading = FAULTS)]
@@ -149,7 +149,7 @@ pub struct LiveArgs {
     /// Your own command that undoes the fault; run like --stop-command, also if that failed
     #[arg(long, visible_alias = "undo-command", value_name = "COMMAND", help_heading = FAULTS)]
     pub start_command: Option<String>,
-    /// The follower to use (default: the one with the highest id)
+    /// The follower to use (default: the one that writes the archive, or else the one with the highest id)
     #[arg(long, value_name = "ID", help_heading = FAULTS)]
     pub node: Option<u64>,
     /// How long a fault may take to show after its command
@@ -158,8 +158,8 @@ pub struct LiveArgs {
     /// Longest allowed wait for the service; a longer one ends the fault at once and fails the drill
     #[arg(long, value_name = "TIME", default_value = "15s", value_parser = minutes, help_heading = FAULTS)]
     pub max_downtime: Duration,
-    /// Directory or bucket URL of the backup target, which is only read
-    #[arg(long, value_name = "DIR|URL", help_heading = REHEARSALS)]
+    /// Directory or bucket URL of the backup target, which is only read; without it, a fault's drill asks a node for the listing
+    #[arg(long, value_name = "DIR|URL")]
     pub target: Option<PathBuf>,
     /// Directory for a temporary copy of the data; it needs twice the size of a backup
     #[arg(long, value_name = "DIR", help_heading = REHEARSALS)]
@@ -168,8 +168,11 @@ pub struct LiveArgs {
     #[arg(long, value_name = "FILE", help_heading = REHEARSALS)]
     pub identity: Option<PathBuf>,
     /// Largest allowed lag of the backup
-    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = minutes, help_heading = REHEARSALS)]
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = minutes)]
     pub max_rpo: Duration,
+    /// Let `restore` write its receipt to the target, as `oknoctl backup rehearse` does
+    #[arg(long, help_heading = REHEARSALS)]
+    pub record: bool,
     /// Longest allowed recovery (default: 4h for a restore, 2m for a promotion)
     #[arg(long, value_name = "TIME", value_parser = duration, help_heading = REHEARSALS)]
     pub max_rto: Option<Duration>,
@@ -177,7 +180,7 @@ pub struct LiveArgs {
     #[arg(long, value_name = "TIME", default_value = "45s", value_parser = minutes, help_heading = REHEARSALS)]
     pub standby_lease: Duration,
     /// Directory of `okno` and `oknoctl` (default: next to this program)
-    #[arg(long, value_name = "DIR", env = "OKNO_BIN_DIR", help_heading = REHEARSALS)]
+    #[arg(long, value_name = "DIR", env = "OKNO_BIN_DIR")]
     pub bin_dir: Option<PathBuf>,
     /// For a bucket: the --bucket-… options of oknoctl
     #[arg(last = true, value_name = "BUCKET OPTIONS", help_heading = REHEARSALS)]

@@ -58,7 +58,7 @@ pub fn print_progress(progress: Progress<'_>) {
     }
 }
 
-/// Formats a drill's result as a summary line, followed by its explanation if it has one.
+/// Formats a drill's result as a summary line, followed by the standing promises and its explanation.
 pub fn line(report: &DrillReport) -> String {
     let ms = |time: Option<u64>| time.map_or_else(|| "-".to_owned(), |ms| format!("{ms} ms"));
     let verdict = match report.verdict {
@@ -81,6 +81,10 @@ pub fn line(report: &DrillReport) -> String {
             None => format!(" down {}, redundant after {}", ms(report.downtime_ms), ms(report.redundancy_ms)),
         });
         text.push_str(&format!("; {:.1} s", report.took_ms as f64 / 1_000.0));
+    }
+    for result in &report.promises {
+        text.push_str(&format!("\n    {}", result.text().en));
+        result.waivers.iter().for_each(|waiver| text.push_str(&format!("; {waiver}")));
     }
     if !report.explanation.is_empty() {
         text.push_str(&format!("\n    {}", report.explanation));

@@ -8,6 +8,7 @@ use crate::{
 };
 use okno_checks::report::{DrillReport, Outcome, Text};
 use okno_drills::live::{self, Console, LiveCluster, LiveError, Means, Options, Preset, Rehearsal};
+use okno_drills::promises::Target;
 use std::io::{BufRead, IsTerminal, Write};
 
 pub fn run(args: &LiveArgs) -> anyhow::Result<Ending> {
@@ -45,12 +46,12 @@ fn options(args: &LiveArgs) -> Result<Options, LiveError> {
         }
         _ => None,
     };
-    let rehearsal = args.target.clone().zip(args.spare.clone()).map(|(target, spare)| Rehearsal {
+    let target = args.target.clone().map(|place| Target { place, bucket: args.bucket.clone() });
+    let rehearsal = target.clone().zip(args.spare.clone()).map(|(target, spare)| Rehearsal {
         target,
-        bucket: args.bucket.clone(),
+        record: args.record,
         identity: args.identity.clone(),
         spare,
-        max_rpo: args.max_rpo,
         max_rto: args.max_rto,
         standby_lease: args.standby_lease,
     });
@@ -58,6 +59,8 @@ fn options(args: &LiveArgs) -> Result<Options, LiveError> {
         hold: args.hold,
         verify_within: args.verify_within,
         max_downtime: args.max_downtime,
+        max_rpo: args.max_rpo,
+        target,
         follower: args.node,
         means,
         rehearsal,

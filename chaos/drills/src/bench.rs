@@ -3,7 +3,8 @@
 //!
 //! A drill calls [`Bench::start`] (or [`Bench::prepare`] and [`Bench::begin`]). It then brackets each fault
 //! with [`Bench::fault`] and [`Bench::fault_ended`], and counts it with [`Bench::injected`] once it is known to have
-//! taken effect. Finally it waits with [`Bench::recovered`] and [`Bench::redundant`]. The runner performs the
+//! taken effect. Finally it waits with [`Bench::recovered`] and [`Bench::redundant`]. The standing
+//! [`promises`] bind throughout, unless the drill calls [`Bench::outage`] or [`Bench::waive`]. The runner performs the
 //! final checks. A failed expectation panics (`assert!`) and is shown in the report.
 //!
 //! Invariants:
@@ -13,9 +14,11 @@
 
 use crate::Options;
 use crate::harness::cluster::Cluster;
+use crate::harness::members::oknoctl;
 use crate::harness::plan::Plan;
-use crate::harness::{desk, people, queue};
+use crate::harness::{desk, eventually, people, queue};
 use crate::load::{Load, Staff};
+use crate::promises::{self, FaultId, Limits, Promise, Promises, Subject};
 use crate::watch::Watch;
 use okno_checks::invariants::{CheckResult, Invariant};
 use okno_checks::report::Marker;
@@ -31,11 +34,21 @@ pub const WARM_UP_WRITES: u64 = 150;
 /// The warm-up timeout. Warm-up takes about a second, but a busy host needs longer.
 const WARM_UP_WITHIN: Duration = Duration::from_secs(30);
 
+/// A first backup copies the programs at the lowest priority, so it is slow on a busy host.
+const FIRST_BACKUP_WITHIN: Duration = Duration::from_secs(300);
+/// The longest wait for a write or an upload. The product's target is 3 s, but a two-core host that runs three nodes and their
+/// load gets more, and the report shows the actual time.
+const WAIT_MAX: Duration = Duration::from_secs(15);
+/// The alarms that describe a trial cluster, and may come later than the first look at it.
+const TRIAL_ALARMS: [&str; 2] = ["BACKUP_TARGET", "DATA_UNENCRYPTED"];
+
 /// A handle to a fault that has begun.
 #[derive(Debug, Clone, Copy)]
 pub struct Fault {
     pub began: Instant,
     mark: usize,
+    /// It is `None` for a fault before the load.
+    known_as: Option<FaultId>,
 }
 
 pub struct Bench {
@@ -58,6 +71,7 @@ pub struct Bench {
     /// True after a forced recovery, which skips ticket numbers.
     pub(crate) recovered_by_force: bool,
     // These fields are declared in drop order.
+    pub(crate) promises: Option<Promises>,
     pub(crate) load: Option<Load>,
     pub(crate) watch: Option<Watch>,
     pub(crate) cluster: Option<Cluster>,
@@ -80,6 +94,7 @@ impl Bench {
             redundancy: None,
             absent: BTreeMap::new(),
             recovered_by_force: false,
+            promises: None,
             load: None,
             watch: None,
             cluster: None,
@@ -114,16 +129,49 @@ impl Bench {
     /// Like [`Bench::begin`], but with the given mix of simulated users.
     pub async fn begin_with(&mut self, staff: Staff) {
         let cluster = self.cluster.as_mut().expect("prepared before");
+        if cluster.target().is_none() {
+            cluster.prepare_primary().await;
+        }
         cluster.start_all();
         cluster.wait_ready().await;
         // Only the founding processes raise a new cluster's feature level, a second after founding. If all
         // were killed before that, the cluster would wait for an operator's `level raise`.
         queue::wait_level(cluster).await;
         cluster.fill().await;
+        // The archive begins after a backup.
+        self.take_backup().await;
+        self.begin_load(staff).await;
+        self.progress(WARM_UP_WRITES, WARM_UP_WITHIN).await;
+    }
+
+    /// Puts a cluster that serves and has a backup under load, and begins to check its promises.
+    pub async fn begin_load(&mut self, staff: Staff) {
+        let cluster = self.cluster.as_ref().expect("started before");
+        let status = cluster.status(cluster.leader().await).await.expect("the leader answers");
+        let subject = Subject {
+            client: cluster.admin().client,
+            context: cluster.file.context.clone(),
+            cluster_id: status.cluster,
+            level: status.level,
+            first_endpoint: 0,
+            target: cluster.target(),
+            usual_problems: TRIAL_ALARMS.map(str::to_owned).into(),
+        };
+        let started = Promises::start(subject, Limits { wait: WAIT_MAX, lag: promises::LAG_MAX }).await;
+        let promises = self.promises.insert(started.expect("a trial cluster serves"));
+        assert!(promises.unmeasured().is_empty(), "promises cannot be measured: {:?}", promises.unmeasured());
         self.watch = Some(Watch::start(cluster));
         self.load = Some(Load::start(cluster, &staff, self.options.seed));
         self.note("load begins");
-        self.progress(WARM_UP_WRITES, WARM_UP_WITHIN).await;
+    }
+
+    /// Takes a backup and returns its id, retrying while a node is busy with a backup of its own.
+    pub async fn take_backup(&mut self) -> String {
+        self.allow(FIRST_BACKUP_WITHIN);
+        let cluster = &*self.cluster();
+        let take = async || oknoctl(cluster, &["backup", "now"]).await.result();
+        let made = eventually("a backup", FIRST_BACKUP_WITHIN, take).await;
+        made["backup"]["id"].as_str().expect("an id").to_owned()
     }
 
     pub fn cluster(&mut self) -> &mut Cluster {
@@ -159,14 +207,39 @@ impl Bench {
 
     /// Records the start of a fault that is about to be injected.
     pub fn fault(&mut self, what: impl Into<String>) -> Fault {
-        let fault = Fault { began: Instant::now(), mark: self.marks.len() };
+        let what = what.into();
+        let known_as = self.promises.as_ref().map(|promises| promises.fault_began(&what));
+        let fault = Fault { began: Instant::now(), mark: self.marks.len(), known_as };
         self.faults.push(fault);
         self.note(what);
         fault
     }
 
+    /// Records the start of a fault that leaves no sound majority, so that no promise binds until its end.
+    pub fn outage(&mut self, what: impl Into<String>) -> Fault {
+        let fault = self.fault(what);
+        self.waive(fault, &Promise::ALL, "no majority is sound");
+        fault
+    }
+
+    /// Lets promises that cannot be kept during a fault bind only before and after it. The report prints "waived while", and
+    /// the reason.
+    pub fn waive(&self, fault: Fault, waived: &[Promise], reason: &str) {
+        if let Some((promises, id)) = self.promises.as_ref().zip(fault.known_as) {
+            promises.waive(id, waived, reason);
+        }
+    }
+
+    /// Lets `doctor` go on naming a kind of problem after the drill, because its cause stays. The report prints the reason.
+    pub fn leave_alarm(&self, kind: &str, reason: &str) {
+        self.promises.as_ref().expect("under load").leave(Some(kind), reason);
+    }
+
     /// Records the end of a fault.
     pub fn fault_ended(&mut self, fault: Fault) {
+        if let Some((promises, id)) = self.promises.as_ref().zip(fault.known_as) {
+            promises.fault_ended(id);
+        }
         self.marks[fault.mark].until_ms = Some(self.now_ms());
     }
 
@@ -213,7 +286,7 @@ impl Bench {
     pub async fn progress(&mut self, writes: u64, within: Duration) {
         self.allow(within);
         let aim = self.acknowledged() + writes;
-        crate::harness::eventually(&format!("{writes} more writes"), within, async || {
+        eventually(&format!("{writes} more writes"), within, async || {
             let have = self.acknowledged();
             if have >= aim { Ok(()) } else { Err(format!("{} missing", aim - have)) }
         })

@@ -21,11 +21,12 @@ const BUCKET: Duration = Duration::from_millis(250);
 /// The maximum number of problems reported per invariant.
 const REPORTED_MAX: usize = 4;
 
-/// Stops the load, runs all final checks, and records the results.
-pub async fn checks(bench: &mut Bench, report: &mut DrillReport) {
+/// Stops the load, runs all final checks, and records the results. `is_complete` is false if the drill failed half-way.
+pub async fn checks(bench: &mut Bench, report: &mut DrillReport, is_complete: bool) {
     let Some(mut load) = bench.load.take() else { return };
     let ended = Instant::now();
-    let open = load.finish(SETTLE_WITHIN).await;
+    let mut promises = bench.promises.take().expect("a load has its promises");
+    let (open, ()) = tokio::join!(load.finish(SETTLE_WITHIN), promises.stop());
     let record = load.recorder.take();
     bench.note("load ends");
     measure(bench, report, &record, ended);
@@ -42,7 +43,15 @@ pub async fn checks(bench: &mut Bench, report: &mut DrillReport) {
     let absent: Vec<u64> = bench.absent.keys().copied().collect();
     let cluster = bench.cluster.as_mut().expect("a load has a cluster");
     let nodes: Vec<u64> = cluster.running().into_iter().filter(|node| !absent.contains(node)).collect();
+    for (node, why) in bench.absent.iter().filter(|(node, _)| cluster.ids().contains(node)) {
+        promises.leave(None, &format!("node {node} does not return ({why})"));
+    }
+    if !is_complete {
+        promises.leave(None, "the drill has not undone its fault");
+    }
     let verdicts = compare(cluster, &nodes, &load, record, bench.recovered_by_force, report).await;
+    promises.settle().await;
+    report.promises = promises.conclude(&[None]).await.results;
     bench.results.extend(verdicts);
     let cluster = bench.cluster.as_mut().expect("as above");
     let verdict = verify_journals(cluster, &nodes).await;

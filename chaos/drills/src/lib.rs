@@ -2,8 +2,8 @@
 //!
 //! Each [`Drill`] (all are listed in [`drills`]) runs on a [`mod@bench`]: a cluster from the [`harness`]
 //! under a recorded [`load`]. The [`runner`] runs drills one at a time, performs the final checks
-//! ([`finish`]) and builds the reports. [`live`] has the guarded drills for an existing cluster. Every change
-//! to the host is undone through [`cleanup`].
+//! ([`finish`]) and builds the reports. [`live`] has the guarded drills for an existing cluster. Both kinds check
+//! the standing [`promises`]. Every change to the host is undone through [`cleanup`].
 
 pub mod bench;
 pub mod cleanup;
@@ -19,6 +19,7 @@ pub mod live;
 pub mod load;
 pub mod net;
 pub mod programs;
+pub mod promises;
 pub mod runner;
 pub mod tools;
 pub mod trace;

@@ -11,6 +11,7 @@ use crate::harness::cluster;
 use crate::{Options, cleanup, finish};
 use futures::FutureExt;
 use okno_checks::invariants::{CheckResult, Invariant};
+use okno_checks::promises::Verdict;
 use okno_checks::report::{DrillReport, Outcome};
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
@@ -111,6 +112,7 @@ fn run_one(drill: &Drill, options: &Options, within: Duration) -> DrillReport {
             ended = run => Some(ended),
             () = overdue => None,
         };
+        let is_complete = matches!(ended, Some(Ok(())));
         match ended {
             Some(Ok(())) => {}
             Some(Err(panic)) => match panic.downcast_ref::<NoFault>() {
@@ -124,7 +126,8 @@ fn run_one(drill: &Drill, options: &Options, within: Duration) -> DrillReport {
             }
         }
         // Run the final checks even if the drill itself failed.
-        let checks = AssertUnwindSafe(finish::checks(&mut bench, &mut report)).catch_unwind().await;
+        let checks =
+            AssertUnwindSafe(finish::checks(&mut bench, &mut report, is_complete)).catch_unwind().await;
         if let Err(panic) = checks {
             problems.push(format!("the final checks could not be made: {}", text_of(&*panic)));
         }
@@ -179,6 +182,8 @@ fn conclude(bench: &Bench, report: &mut DrillReport, mut problems: Vec<String>) 
     for broken in report.invariants.iter().filter(|verdict| !verdict.held) {
         problems.push(format!("{} is broken: {}", broken.id.id(), broken.detail));
     }
+    let unkept = report.promises.iter().filter(|result| result.verdict != Verdict::Kept);
+    problems.extend(unkept.map(|result| format!("the promise `{}` was not kept", result.promise.id())));
     report.verdict = match (problems.is_empty(), missed.is_empty()) {
         (false, _) => Outcome::Broken,
         (true, false) => Outcome::NoFault,

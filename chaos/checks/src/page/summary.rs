@@ -4,9 +4,10 @@
 //! Writing to a `String` cannot fail, so this file ignores the results of `write!`.
 
 use super::{
-    STYLE, class,
+    STYLE, class, promises,
     text::{Escaped, count},
 };
+use crate::promises::Promise;
 use crate::report::{DrillReport, Live, Outcome, Text};
 use std::fmt::Write;
 
@@ -119,9 +120,16 @@ fn figures(drill: &DrillReport, live: &Live, l: Language) -> [Figure; 4] {
     } else {
         measured(l, None)
     };
+    // That the cluster lost nothing says nothing about a restore. Only the target's listing does.
+    let lag = drill.promise(Promise::Archive).and_then(|archive| archive.worst_ms.zip(archive.limit_ms));
+    let rpo = match lag {
+        _ if live.rehearsal || live.rpo_ms > Some(0) => limited(live.rpo_ms, live.rpo_limit_ms),
+        Some((lag_ms, limit_ms)) => limited(Some(lag_ms), limit_ms),
+        None => limited(None, 0),
+    };
     [
         Figure { value: downtime, limit_ms: None, bad: false },
-        limited(live.rpo_ms, live.rpo_limit_ms),
+        rpo,
         limited(live.rto_ms, live.rto_limit_ms),
         Figure { value: lost, limit_ms: None, bad: drill.lost > 0 },
     ]
@@ -175,6 +183,7 @@ fn section(page: &mut String, drill: &DrillReport, live: &Live, l: Language) {
         }
         page.push_str("</dl>");
         steps(page, drill, live, l);
+        promises(page, drill, l);
     }
     for note in &live.notes {
         let _ = write!(page, "<p class=\"note\">{}</p>", escaped(l, note));
@@ -240,8 +249,8 @@ fn terms(page: &mut String, l: Language) {
         (
             rpo,
             l.t(
-                "Период, за который потеряна уже принятая работа. В репетиции это наибольшее измеренное отставание резервной копии.",
-                "The period whose accepted work is lost. In a rehearsal it is the largest measured lag of the backup.",
+                "Период, за который пропала бы уже принятая работа при потере площадки: наибольшее измеренное отставание резервной копии. Если записи потерял сам кластер, указан их период.",
+                "The period whose accepted work the loss of the site would have cost: the largest measured lag of the backup. If the cluster itself lost records, it is their period.",
             ),
         ),
         (

@@ -78,6 +78,7 @@ fn held() -> DrillReport {
         ),
         explanation: String::new(),
         took_ms: 31_870,
+        promises: Vec::new(),
         live: None,
     }
 }
@@ -113,6 +114,7 @@ fn broken() -> DrillReport {
                       This binary has the planted fault \"skip-fsync\"."
                 .into(),
         took_ms: 38_400,
+        promises: Vec::new(),
         live: None,
     }
 }
@@ -338,6 +340,21 @@ fn what_was_not_tested_is_not_shown_as_a_success() {
     let missed = DrillReport { verdict: Outcome::NoFault, ..live() };
     assert!(english(&[live(), missed.clone()]).contains("<h1>The drills are incomplete</h1>"));
     assert!(render("", &[held(), missed], None).contains("<h1>Not every fault was tested</h1>"));
+    // A cluster that has lost nothing may still have an archive that stands still.
+    assert!(english(&[live()]).contains("<dt>Data loss (RPO)</dt><dd>not measured</dd>"));
+    let behind = crate::promises::PromiseResult {
+        promise: crate::promises::Promise::Archive,
+        verdict: crate::promises::Verdict::Broken,
+        worst_ms: Some(45_000),
+        limit_ms: Some(10_000),
+        detail: Text::default(),
+        waivers: Vec::new(),
+    };
+    let page = english(&[DrillReport { promises: vec![behind], ..live() }]);
+    assert!(
+        page.contains("bad\"><dt>Data loss (RPO)</dt><dd>45\u{202f}s</dd>")
+            && page.contains("keeps up: BROKEN")
+    );
     let mut unmeasured = live();
     let facts = unmeasured.live.as_mut().unwrap();
     (facts.loss_measured, facts.rpo_ms) = (false, None);

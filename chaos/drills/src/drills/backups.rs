@@ -6,6 +6,7 @@ use crate::drills::process::{NEXT_WRITE_WITHIN, REDUNDANT_WITHIN, SOME_WRITES};
 use crate::harness::cluster::{Cluster, bare, sibling};
 use crate::harness::eventually;
 use crate::harness::plan::Plan;
+use crate::promises::Promise;
 use okno_checks::invariants::Invariant;
 use rand::Rng;
 use serde_json::Value;
@@ -48,8 +49,6 @@ pub const RESTORED_MEETS_OLD: Drill = Drill {
 
 /// The timeout for a backup under load, or for restoring a small cluster.
 pub(super) const BACKUP_WITHIN: Duration = Duration::from_secs(60);
-/// A first backup copies the programs at the lowest priority, so it is slow on a busy host.
-const FIRST_BACKUP_WITHIN: Duration = Duration::from_secs(300);
 /// How long a restored node is observed among the old cluster's nodes.
 const WATCHED: Duration = Duration::from_secs(5);
 /// The number of backups to interrupt by killing the node.
@@ -71,22 +70,12 @@ pub(super) async fn begin(bench: &mut Bench, rate: &str) -> String {
     target
 }
 
-/// Takes a backup and returns its id, retrying while a node is busy with a backup of its own.
-pub(super) async fn take(bench: &mut Bench) -> String {
-    bench.allow(FIRST_BACKUP_WITHIN);
-    let cluster = bench.cluster();
-    let made =
-        eventually("a backup", FIRST_BACKUP_WITHIN, async || oknoctl(cluster, &["backup", "now"]).await)
-            .await;
-    made["backup"]["id"].as_str().expect("an id").to_owned()
-}
-
 async fn cut_off(bench: &mut Bench) {
     bench.injected("killed-backups", 0);
     bench.injected("targets-removed", 0);
     // Limit the rate so that copying the binary and the tables takes long enough to interrupt.
     let target = begin(bench, "8MiB").await;
-    let first = take(bench).await;
+    let first = bench.take_backup().await;
     let verify = ["backup", "verify", "--target", &target, &first];
     for _ in 0..KILLS {
         let node = bench.cluster().follower().await;
@@ -121,6 +110,7 @@ async fn cut_off(bench: &mut Bench) {
     }
 
     let fault = bench.fault("the target goes away");
+    bench.waive(fault, &[Promise::Archive], "there is no target");
     let aside = format!("{target}.aside");
     std::fs::rename(&target, &aside).expect("both stand in one folder");
     std::fs::create_dir(&target).expect("an empty mount point");
@@ -135,7 +125,7 @@ async fn cut_off(bench: &mut Bench) {
     bench.fault_ended(fault);
     let whole = oknoctl(bench.cluster(), &verify).await;
     bench.check(Invariant::Restorable, whole.is_ok(), format!("the target is back: {whole:?}"));
-    let last = take(bench).await;
+    let last = bench.take_backup().await;
     let whole = oknoctl(bench.cluster(), &["backup", "verify", "--target", &target, &last]).await;
     bench.check(Invariant::Restorable, whole.is_ok(), format!("a backup taken afterwards: {whole:?}"));
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
@@ -181,7 +171,6 @@ async fn restore(cluster: &Cluster, target: &str, node: u64, into: &Path, id: &s
 async fn damaged(bench: &mut Bench) {
     bench.injected("flipped-files", 0);
     let target = begin(bench, "0B").await;
-    take(bench).await;
     // All restores run one after another, with the same directory and cluster id, so that nothing is added
     // between comparisons.
     let into = bench.scratch().join("restored");
@@ -226,7 +215,6 @@ async fn damaged(bench: &mut Bench) {
 async fn meets_old(bench: &mut Bench) {
     bench.injected("restored-nodes", 0);
     let target = begin(bench, "0B").await;
-    take(bench).await;
     let node = bench.cluster().follower().await;
     let id = uuid::Uuid::new_v4().to_string();
     let fault = bench.fault(format!("node {node} is replaced by a restored one"));

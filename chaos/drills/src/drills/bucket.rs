@@ -8,6 +8,7 @@ use crate::harness::files::TestFile;
 use crate::harness::members::oknoctl;
 use crate::harness::plan::Plan;
 use crate::harness::{PATIENCE, eventually, in_time};
+use crate::promises::Promise;
 use okno_checks::invariants::Invariant;
 use rand::Rng;
 
@@ -94,6 +95,7 @@ async fn bucket_lost(bench: &mut Bench) {
     }
 
     let fault = bench.fault("the bucket of backups is down");
+    bench.waive(fault, &[Promise::Archive], "the target is down");
     backups.set_fault(Fault::Down);
     check_alarm(bench, "BACKUP_TARGET", Some("unreachable")).await;
     files.push(upload(bench).await);

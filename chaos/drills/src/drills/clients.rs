@@ -159,7 +159,7 @@ async fn replayed_ids(bench: &mut Bench) {
     bench.redundant(fault, REDUNDANT_WITHIN).await;
     bench.cluster().wait_ready().await;
 
-    let fault = bench.fault("all nodes are killed and started");
+    let fault = bench.outage("all nodes are killed and started");
     bench.cluster().kill_all();
     bench.cluster().start_all();
     bench.fault_ended(fault);

@@ -160,7 +160,7 @@ async fn step_is_held(bench: &mut Bench) {
 
 async fn all_jump(bench: &mut Bench) {
     let clocks = start(bench).await;
-    let fault = bench.fault("all clocks are 40 days ahead");
+    let fault = bench.outage("all clocks are 40 days ahead");
     clocks.values().for_each(|clock| clock.set(40 * 24 * HOUR_MS));
     for when in ["after the jump", "after the restart"] {
         step_is_held(bench).await;
@@ -177,7 +177,7 @@ async fn all_jump(bench: &mut Bench) {
 
 async fn boot_wrong(bench: &mut Bench) {
     let clocks = start(bench).await;
-    let fault = bench.fault("all hosts boot with clocks that are 7 hours ahead");
+    let fault = bench.outage("all hosts boot with clocks that are 7 hours ahead");
     bench.cluster().kill_all();
     for clock in clocks.values() {
         clock.set_uptime(0);

@@ -2,7 +2,7 @@
 
 use crate::bench::Bench;
 use crate::drill::{Drill, Need};
-use crate::drills::backups::{begin, take};
+use crate::drills::backups::begin;
 use crate::drills::process::{NEXT_WRITE_WITHIN, REDUNDANT_WITHIN, SOME_WRITES};
 use crate::harness::members::oknoctl;
 use crate::harness::{erased, eventually};
@@ -36,7 +36,7 @@ async fn erase_and_restore(bench: &mut Bench) {
     for node in bench.cluster().ids() {
         bench.cluster().wait_applied(node, opened).await;
     }
-    let backup = take(bench).await;
+    let backup = bench.take_backup().await;
 
     let leader = bench.cluster().leader().await;
     erased::erase(bench.cluster(), &case).await;

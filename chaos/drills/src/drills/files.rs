@@ -66,7 +66,7 @@ async fn files_power_loss(bench: &mut Bench) {
         upload.abort();
         let when =
             moment.map_or("is acknowledged".to_owned(), |disks| format!("lies on {disks} of the disks"));
-        let fault = bench.fault(format!("every node loses its power when a file {when}"));
+        let fault = bench.outage(format!("every node loses its power when a file {when}"));
         let canaries = power::lose_power(bench, &disks, &nodes, PowerCut::EverythingUnsynced).await;
         let acknowledged =
             upload.await.is_ok_and(|ended| ended.map(|()| true).expect("a sound cluster takes a file"));

@@ -226,7 +226,7 @@ async fn one_survivor(bench: &mut Bench) {
     let survivor = network::confirmed_leader(bench).await.0;
     let lost: Vec<u64> = bench.cluster().ids().into_iter().filter(|node| *node != survivor).collect();
     let fault =
-        bench.fault(format!("nodes {lost:?} are lost; node {survivor}, which led, is all that is left"));
+        bench.outage(format!("nodes {lost:?} are lost; node {survivor}, which led, is all that is left"));
     for node in &lost {
         bench.cluster().kill(*node);
         bench.injected("members-lost-for-good", 1);

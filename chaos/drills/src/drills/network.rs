@@ -22,6 +22,8 @@ pub(super) const REDUNDANT_WITHIN: Duration = Duration::from_secs(30);
 /// How long a cut lasts: several times the longest election timeout (1 s), so that any effect on leadership
 /// has shown.
 const CUT_FOR: Duration = Duration::from_secs(5);
+/// How long the archive's writer is cut off: longer than the archive may lag.
+const ARCHIVER_CUT_FOR: Duration = Duration::from_secs(15);
 /// The timeout for an isolated leader to step down. It notices the lost quorum within two election timeouts.
 const STEPS_DOWN_WITHIN: Duration = Duration::from_secs(10);
 /// The number of writes that shows sustained service, not just an occasional success.
@@ -44,8 +46,9 @@ pub const FOLLOWER_ISOLATED: Drill = Drill {
     name: "follower-isolated",
     faults: &[20],
     needs: NEEDS,
-    scenario: "Everything between a follower and the other nodes is dropped, in both directions, for 5 s.",
-    expected: "The service goes on without a new term, also when the follower comes back.",
+    scenario: "Everything between the follower that writes the archive and the other nodes is dropped, in both \
+               directions, for 15 s.",
+    expected: "The service goes on without a new term, also when the follower comes back. Another node archives.",
     run: |bench| Box::pin(follower_isolated(bench)),
 };
 
@@ -143,13 +146,13 @@ async fn leader_isolated(bench: &mut Bench) {
 }
 
 /// Applies a cut under load and checks that service continues with the same leader and term.
-async fn term_is_stable(bench: &mut Bench, what: String, rules: impl FnOnce() -> Vec<Rule>) {
+async fn term_is_stable(bench: &mut Bench, what: String, lasts: Duration, rules: impl FnOnce() -> Vec<Rule>) {
     let (leader, term) = confirmed_leader(bench).await;
     let fault = bench.fault(what);
     let rules = rules();
     let cut = Instant::now();
     bench.served_since(cut, NEXT_WRITE_WITHIN).await;
-    tokio::time::sleep(CUT_FOR.saturating_sub(cut.elapsed())).await;
+    tokio::time::sleep(lasts.saturating_sub(cut.elapsed())).await;
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
     let healed = heal(bench, fault, "packets-dropped", rules);
     bench.served_since(healed, NEXT_WRITE_WITHIN).await;
@@ -171,26 +174,36 @@ async fn a_follower(bench: &mut Bench, nodes: &[u64]) -> (u64, u64) {
 
 async fn follower_isolated(bench: &mut Bench) {
     let nodes = start(bench).await;
-    let (_, follower) = a_follower(bench, &nodes).await;
-    let what = format!("node {follower}, a follower, is cut off from the others");
-    term_is_stable(bench, what, || fault::around(follower, &nodes, Fault::Drop)).await;
+    let cluster = &*bench.cluster();
+    let follower = eventually("a follower that writes the archive", REDUNDANT_WITHIN, async || {
+        let leader = cluster.leader().await;
+        for node in nodes.iter().filter(|node| **node != leader) {
+            if cluster.metric(*node, "okno_archive_writes").await? > 0.0 {
+                return Ok(*node);
+            }
+        }
+        Err("there is none".to_owned())
+    })
+    .await;
+    let what = format!("node {follower}, a follower that writes the archive, is cut off from the others");
+    term_is_stable(bench, what, ARCHIVER_CUT_FOR, || fault::around(follower, &nodes, Fault::Drop)).await;
 }
 
 async fn one_way_cut(bench: &mut Bench) {
     let nodes = start(bench).await;
     let (leader, follower) = a_follower(bench, &nodes).await;
     let what = format!("node {follower} does not hear node {leader}, the leader");
-    term_is_stable(bench, what, || vec![fault::one_way(leader, follower, Fault::Drop)]).await;
+    term_is_stable(bench, what, CUT_FOR, || vec![fault::one_way(leader, follower, Fault::Drop)]).await;
     let (leader, follower) = a_follower(bench, &nodes).await;
     let what = format!("node {leader}, the leader, does not hear node {follower}");
-    term_is_stable(bench, what, || vec![fault::one_way(follower, leader, Fault::Drop)]).await;
+    term_is_stable(bench, what, CUT_FOR, || vec![fault::one_way(follower, leader, Fault::Drop)]).await;
 }
 
 async fn partial_cut(bench: &mut Bench) {
     let nodes = start(bench).await;
     let (leader, follower) = a_follower(bench, &nodes).await;
     let what = format!("nodes {leader}, the leader, and {follower} do not hear each other");
-    term_is_stable(bench, what, || fault::between(leader, follower, Fault::Drop)).await;
+    term_is_stable(bench, what, CUT_FOR, || fault::between(leader, follower, Fault::Drop)).await;
 }
 
 const SWIZZLES: usize = 3;
@@ -203,7 +216,7 @@ async fn swizzle(bench: &mut Bench) {
     let mut last = None;
     for round in 1..=SWIZZLES {
         order.shuffle(&mut bench.rng);
-        let fault = bench.fault(format!("swizzle {round}: cut off in the order {order:?}"));
+        let fault = bench.outage(format!("swizzle {round}: cut off in the order {order:?}"));
         let mut cuts = Vec::new();
         for node in &order {
             cuts.push((*node, fault::around(*node, &nodes, Fault::Drop)));

@@ -70,7 +70,8 @@ async fn lossy(bench: &mut Bench) {
     let nodes = network::start(bench).await;
     let mut last = None;
     for (percent, goes_on) in [(5_u32, true), (20, true), (50, false)] {
-        let fault = bench.fault(format!("{percent} % of packets between nodes vanish"));
+        let what = format!("{percent} % of packets between nodes vanish");
+        let fault = if goes_on { bench.fault(what) } else { bench.outage(what) };
         last.get_or_insert(fault);
         let mut rules = Vec::new();
         for from in &nodes {

@@ -173,7 +173,7 @@ async fn power_loss(bench: &mut Bench, journal: Journal, how: PowerCut) {
     bench.start(plan).await;
     random_moment(bench).await;
     let nodes = bench.cluster().ids();
-    let fault = bench.fault("every node loses its power");
+    let fault = bench.outage("every node loses its power");
     let canaries = lose_power(bench, &disks, &nodes, how).await;
     let wait = bench.options.wait;
     bench.measure("power_off_s", wait.as_secs_f64());

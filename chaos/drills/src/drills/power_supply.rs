@@ -183,7 +183,7 @@ async fn low(bench: &mut Bench) {
     assert!(readiness(bench, leader).await.is_empty(), "a node that waits for mains serves nothing");
 
     let next = bench.cluster().leader().await;
-    bench.note(format!("node {next}: forced shutdown"));
+    let outage = bench.outage(format!("node {next}: forced shutdown"));
     supplies.set_status(&supply_of(next), "FSD OB LB", 5, 30);
     leaves(bench, next).await;
     bench.injected("forced-shutdowns", 1);
@@ -195,6 +195,7 @@ async fn low(bench: &mut Bench) {
         supplies.set_status(&supply_of(node), "OL CHRG", 30, 600);
     }
     bench.cluster().start_node(next);
+    bench.fault_ended(outage);
     bench.fault_ended(fault);
     let resumed = bench.served_since(back, REDUNDANT_WITHIN).await;
     bench.measure("resumed_after_power_ms", resumed.as_secs_f64() * 1000.0);

@@ -88,7 +88,7 @@ async fn kill_all(bench: &mut Bench) {
     let moment = Duration::from_millis(bench.rng.gen_range(0..500));
     tokio::time::sleep(moment).await;
     let nodes = bench.cluster().ids();
-    let fault = bench.fault("all nodes are killed");
+    let fault = bench.outage("all nodes are killed");
     bench.cluster().kill_all();
     bench.injected("kill", nodes.len() as u64);
     // Start with a random node, since recovery must not depend on the order.

@@ -2,14 +2,14 @@
 
 use crate::bench::{Bench, WARM_UP_WRITES};
 use crate::drill::{Drill, Need};
-use crate::drills::backups::{BACKUP_WITHIN, begin, members, oknoctl, take};
+use crate::drills::backups::{BACKUP_WITHIN, begin, members, oknoctl};
 use crate::drills::process::{NEXT_WRITE_WITHIN, REDUNDANT_WITHIN, SOME_WRITES};
 use crate::harness::cluster::Cluster;
 use crate::harness::plan::Plan;
 use crate::harness::{channel, erased, eventually, queue};
-use crate::load::{Load, Staff};
+use crate::load::Staff;
+use crate::promises::Promise;
 use crate::tools;
-use crate::watch::Watch;
 use okno_checks::invariants::Invariant;
 use std::path::Path;
 use std::time::Duration;
@@ -69,7 +69,7 @@ async fn reverted(bench: &mut Bench) {
     cluster.fill().await;
     let (person, target) =
         (erased::open(&cluster.officer()).await, cluster.shared_target().display().to_string());
-    take(bench).await;
+    bench.take_backup().await;
     let cluster = bench.cluster();
     stop_all(cluster).await;
     let copy = |cluster: &Cluster, node: u64| cluster.scratch().join(format!("snapshot-{node}"));
@@ -134,10 +134,8 @@ async fn reverted(bench: &mut Bench) {
         kept == number && next != number,
         format!("case {number} is {kept}, and the next is {next}"),
     );
-    let (seed, cluster) = (bench.options.seed, bench.cluster());
-    let (watch, load) =
-        (Watch::start(cluster), Load::start(cluster, &Staff { queue: false, ..Staff::default() }, seed));
-    (bench.watch, bench.load) = (Some(watch), Some(load));
+    bench.take_backup().await;
+    bench.begin_load(Staff { queue: false, ..Staff::default() }).await;
     bench.progress(WARM_UP_WRITES, BACKUP_WITHIN).await;
     bench.redundant(fault, REDUNDANT_WITHIN).await;
 }
@@ -145,7 +143,6 @@ async fn reverted(bench: &mut Bench) {
 async fn destroyed(bench: &mut Bench) {
     bench.allow(2 * NAMED_WITHIN);
     let target = begin(bench, "0B").await;
-    take(bench).await;
     let (copy, scratch) =
         ["copy", "scratch"].map(|name| bench.scratch().join(name).display().to_string()).into();
     let cluster = bench.cluster();
@@ -162,6 +159,7 @@ async fn destroyed(bench: &mut Bench) {
     let pulled = listed["restorable"].as_array().and_then(|all| all.last()?["to"]["index"].as_u64());
 
     let fault = bench.fault("the backups are overwritten and deleted");
+    bench.waive(fault, &[Promise::Archive], "the target has no backup");
     let files =
         walkdir::WalkDir::new(&folder).into_iter().flatten().filter(|entry| entry.file_type().is_file());
     let overwritten = files.filter(|file| std::fs::write(file.path(), "ransom").is_ok()).count();

@@ -6,8 +6,7 @@ use crate::drills::process::SOME_WRITES;
 use crate::harness::plan::Plan;
 use crate::harness::sites::Openers;
 use crate::harness::{PATIENCE, eventually, queue};
-use crate::load::{Load, Staff};
-use crate::watch::Watch;
+use crate::load::Staff;
 use okno_checks::invariants::Invariant;
 use std::time::{Duration, Instant};
 
@@ -68,10 +67,8 @@ async fn site_lost(bench: &mut Bench) {
 
     // From here on nothing may be lost, which the final checks of this load's history show. It has no queue,
     // because each promotion skips ticket numbers, and the history's model expects one unbroken series.
-    let staff = Staff { pause: PAUSE, queue: false, ..Staff::default() };
-    let (seed, cluster) = (bench.options.seed, bench.cluster());
-    let (watch, load) = (Watch::start(cluster), Load::start(cluster, &staff, seed));
-    (bench.watch, bench.load) = (Some(watch), Some(load));
+    bench.take_backup().await;
+    bench.begin_load(Staff { pause: PAUSE, queue: false, ..Staff::default() }).await;
     bench.note("the old site comes back");
     bench.cluster().start_site(&first);
     for node in &first.nodes {
@@ -94,7 +91,7 @@ async fn site_lost(bench: &mut Bench) {
         status.result()
     })
     .await;
-    let fault = bench.fault("the work returns to the first site");
+    let fault = bench.outage("the work returns to the first site");
     let promoted = bench.cluster().standby(&["promote", "--switchover"]).await.result();
     // If the failback has failed, no site serves, and the final checks would take that for a loss.
     let promoted = promoted.inspect_err(|_| bench.load = None).expect("the failback");

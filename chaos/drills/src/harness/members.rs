@@ -77,6 +77,15 @@ pub async fn oknoctl(cluster: &Cluster, arguments: &[&str]) -> CtlOutput {
     }
 }
 
+/// Returns the sum of a metric's samples in the text of `/metrics`, if it has any.
+pub fn sum_of_metric(text: &str, name: &str) -> Option<f64> {
+    let of = |line: &str| {
+        let rest = line.strip_prefix(name).filter(|rest| rest.starts_with([' ', '{']))?;
+        rest.rsplit(' ').next()?.parse::<f64>().ok()
+    };
+    text.lines().filter_map(of).reduce(|sum, value| sum + value)
+}
+
 /// Extracts the numbers from a JSON array.
 pub fn numbers(list: &Value) -> Vec<u64> {
     list.as_array().map(|all| all.iter().filter_map(Value::as_u64).collect()).unwrap_or_default()
@@ -281,15 +290,7 @@ impl Cluster {
     pub async fn metric(&self, node: u64, name: &str) -> Result<f64, String> {
         let answer =
             super::http::get(self.entry(node).health, "/metrics").await.map_err(|e| e.to_string())?;
-        let of = |line: &str| {
-            let rest = line.strip_prefix(name)?;
-            if !rest.starts_with([' ', '{']) {
-                return None;
-            }
-            rest.rsplit(' ').next()?.parse::<f64>().ok()
-        };
-        let found: Vec<f64> = answer.lines().filter_map(of).collect();
-        if found.is_empty() { Err(format!("node {node} shows no {name}")) } else { Ok(found.iter().sum()) }
+        sum_of_metric(&answer, name).ok_or_else(|| format!("node {node} shows no {name}"))
     }
 }
 

@@ -6,6 +6,7 @@ use crate::harness::desk::{self, Desk};
 use crate::harness::members::{CtlOutput, oknoctl};
 use crate::harness::pki::{self, Leaf};
 use crate::harness::{PATIENCE, eventually, http, people, plan};
+use crate::promises::Target;
 use okno_client::{Class, v1 as proto};
 use serde_json::Value;
 use std::fs::Permissions;
@@ -29,6 +30,19 @@ pub struct Site {
 impl Cluster {
     pub fn shared_target(&self) -> PathBuf {
         self.scratch().join("target")
+    }
+
+    /// Returns the backup target in the first node's settings: its directory, or else its bucket.
+    pub fn target(&self) -> Option<Target> {
+        let text = std::fs::read_to_string(&self.file.nodes[0].settings).expect("the settings are readable");
+        let backup = &text.parse::<toml::Table>().expect("the settings are TOML")["backup"];
+        let set = |value: &toml::Value| value.as_str().filter(|text| !text.is_empty()).map(str::to_owned);
+        if let Some(directory) = set(&backup["target"]) {
+            return Some(Target { place: directory.into(), bucket: Vec::new() });
+        }
+        let (url, credentials) =
+            set(&backup["bucket"]["url"]).zip(set(&backup["bucket"]["credentials_file"]))?;
+        Some(Target { place: url.into(), bucket: vec!["--bucket-credentials".into(), credentials] })
     }
 
     /// Gives the prepared nodes a backup target, and returns their site.

@@ -1,10 +1,12 @@
 //! The connection to a running cluster, and the checks that decide whether it can afford a fault.
 
-use super::{LiveError, Role, console::poll};
+use super::{LiveError, Options, Role, console::poll};
+use crate::harness::members::sum_of_metric;
+use crate::promises::{Limits, Promises, Subject};
 use futures::future::join_all;
 use okno_client::{CallOptions, Client, Context, v1 as proto};
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 /// The smallest number of voters that retains a quorum without one of them.
@@ -42,6 +44,7 @@ const BLOCKING_ALARMS: &[&str] = &[
 pub struct LiveCluster {
     pub(super) client: Client,
     name: String,
+    context: PathBuf,
 }
 
 /// The state of the cluster at one moment.
@@ -55,6 +58,8 @@ pub struct ClusterState {
     pub(super) members: Vec<proto::Member>,
     /// The endpoint index and the status of each member that answered.
     pub(super) nodes: BTreeMap<u64, (usize, proto::GetStatusResponse)>,
+    /// The members that write the archive. Only [`LiveCluster::can_lose_a_node`] looks for them.
+    archivers: BTreeSet<u64>,
 }
 
 /// The result of asking one node for its status.
@@ -72,8 +77,8 @@ pub struct Confirmed(());
 
 impl LiveCluster {
     /// Opens a cluster from an `oknoctl` context file, which must have an administrator's certificate.
-    pub fn open(context: &Path) -> Result<Self, LiveError> {
-        let mut context = Context::load(context)?;
+    pub fn open(file: &Path) -> Result<Self, LiveError> {
+        let mut context = Context::load(file)?;
         context.assume("admin");
         let mut settings = context.settings()?;
         if settings.cluster.is_empty() {
@@ -83,7 +88,7 @@ impl LiveCluster {
         }
         settings.language = Some("en".into());
         let name = settings.cluster.clone();
-        Ok(Self { client: Client::new(settings)?, name })
+        Ok(Self { client: Client::new(settings)?, name, context: file.to_owned() })
     }
 
     /// Returns the cluster's name, which the operator must type to confirm.
@@ -133,7 +138,7 @@ impl LiveCluster {
         };
         nodes.retain(|id, _| newest.members.iter().any(|member| member.node_id == *id));
         let proto::GetStatusResponse { leader, term, cluster: id, level, members, .. } = newest;
-        Ok((ClusterState { leader, term, id, level, members, nodes }, silent))
+        Ok((ClusterState { leader, term, id, level, members, nodes, archivers: BTreeSet::new() }, silent))
     }
 
     /// Returns the state of a cluster that has a leader, which is all that a rehearsal needs.
@@ -165,8 +170,42 @@ impl LiveCluster {
                 "node {} has the alarm {}: {}",
                 alarm.node_id, alarm.kind, alarm.reason
             ))),
-            None => Ok(state),
+            None => Ok(ClusterState { archivers: self.archivers(&state).await?, ..state }),
         }
+    }
+
+    async fn archivers(&self, state: &ClusterState) -> Result<BTreeSet<u64>, LiveError> {
+        let mut found = BTreeSet::new();
+        for (node, (endpoint, _)) in &state.nodes {
+            let options = CallOptions { endpoint: Some(*endpoint), ..CallOptions::default() };
+            let answer = self.client.call_with(proto::GetMetricsRequest {}, options).await;
+            let unread =
+                |error| LiveError::Unsafe(format!("the metrics of node {node} cannot be read: {error}"));
+            if sum_of_metric(&answer.map_err(unread)?.response.text, "okno_archive_writes") > Some(0.0) {
+                found.insert(*node);
+            }
+        }
+        Ok(found)
+    }
+
+    /// Starts to check the standing promises. The calls begin at `node`, because its clients wait longest if it fails.
+    pub(super) async fn promises(
+        &self,
+        state: &ClusterState,
+        node: u64,
+        options: &Options,
+    ) -> Result<Promises, LiveError> {
+        let subject = Subject {
+            client: self.client.clone(),
+            context: self.context.clone(),
+            cluster_id: state.id.clone(),
+            level: state.level,
+            first_endpoint: state.nodes.get(&node).map_or(0, |(endpoint, _)| *endpoint),
+            target: options.target.clone(),
+            usual_problems: BTreeSet::new(),
+        };
+        let limits = Limits { wait: options.max_downtime, lag: options.max_rpo };
+        Promises::start(subject, limits).await.map_err(LiveError::Unsafe)
     }
 
     /// Commits a marker and compares all members' row digests at it.
@@ -224,15 +263,15 @@ impl ClusterState {
         })
     }
 
-    /// Returns the node that a drill acts on.
+    /// Returns the node that a drill acts on. Of the followers, the archive's writer has most to lose.
     pub(super) fn choose(&self, role: Role, wanted: Option<u64>) -> Result<u64, LiveError> {
         if role == Role::Leader {
             return Ok(self.leader);
         }
         let voters = self.members.iter().filter(|member| !member.learner).map(|member| member.node_id);
         let followers: Vec<u64> = voters.filter(|node| *node != self.leader).collect();
-        let chosen =
-            followers.iter().copied().filter(|node| wanted.is_none_or(|wanted| wanted == *node)).max();
+        let allowed = followers.iter().copied().filter(|node| wanted.is_none_or(|wanted| wanted == *node));
+        let chosen = allowed.max_by_key(|node| (self.archivers.contains(node), *node));
         chosen.ok_or_else(|| LiveError::Unsafe(format!("--node must be one of the followers {followers:?}")))
     }
 }
@@ -245,7 +284,7 @@ fn once_at(endpoint: usize) -> CallOptions {
     CallOptions { deadline: Some(ANSWER_WITHIN), endpoint: Some(endpoint), once: true }
 }
 
-pub(super) async fn status(client: &Client, endpoint: usize) -> Seen {
+async fn status(client: &Client, endpoint: usize) -> Seen {
     let began = Instant::now();
     match client.call_with(proto::GetStatusRequest {}, once_at(endpoint)).await {
         Ok(answer) => Seen::Status(Box::new(answer.response)),
@@ -273,7 +312,15 @@ mod tests {
             ..Default::default()
         };
         let nodes = (1..=4).map(|node| (node, (0, status.clone()))).collect();
-        ClusterState { leader: 1, term: 2, id: String::new(), level: 9, members, nodes }
+        ClusterState {
+            leader: 1,
+            term: 2,
+            id: String::new(),
+            level: 9,
+            members,
+            nodes,
+            archivers: BTreeSet::new(),
+        }
     }
 
     #[test]
@@ -297,5 +344,7 @@ mod tests {
     fn a_follower_is_a_voter_that_does_not_lead() {
         let choose = |wanted| state().choose(Role::Follower, wanted).ok();
         assert_eq!([None, Some(2), Some(1), Some(4)].map(choose), [Some(3), Some(2), None, None]);
+        let archiving = ClusterState { archivers: [2].into(), ..state() };
+        assert_eq!(archiving.choose(Role::Follower, None).ok(), Some(2));
     }
 }

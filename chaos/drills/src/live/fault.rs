@@ -8,10 +8,10 @@
 use super::cluster::{ClusterState, LiveCluster, Seen};
 use super::console::poll;
 use super::preset::Preset;
-use super::probes::{self, Probes};
 use super::run::{Run, holds};
 use super::shell::{COMMAND_WITHIN, Failed, Guardian, Script};
 use super::{LiveError, Options, Role, millis};
+use crate::promises::{Findings, Loss, Promises};
 use okno_checks::invariants::Invariant;
 use okno_checks::report::{DrillReport, Text};
 use okno_client::{CallOptions, v1 as proto};
@@ -161,15 +161,16 @@ impl Plan {
 
     pub async fn run(&self, mut run: Run<'_>, options: &Options) -> Result<DrillReport, LiveError> {
         let (cluster, console) = (run.cluster, run.console);
-        let probes = Probes::start(&cluster.client, &self.state, self.node).await?;
+        let promises = cluster.promises(&self.state, self.node, options).await?;
         if console.during("observing", 1, tokio::time::sleep(CALM)).await.is_none() {
             run.interrupted();
-            return Ok(conclude(run, probes, &self.state, None, options).await);
+            return Ok(conclude(run, promises, &self.state, None, options).await);
         }
         let mut guardian = Guardian::start(&self.undo).map_err(|error| {
             LiveError::Unsafe(format!("the process that guards the undo cannot start: {error}"))
         })?;
         let (began, effect) = (Instant::now(), self.effect());
+        let fault = promises.fault_began(&effect.en);
         let step = run.step(effect.ru, effect.en);
         // A signal does not end the command, because the undo must come after it.
         let caused =
@@ -182,7 +183,7 @@ impl Plan {
                 format!("The drill could not cause its fault: the command failed ({failed})."),
             ));
         } else {
-            let watch = self.watch(&mut run, &probes, options, &mut seen);
+            let watch = self.watch(&mut run, &promises, options, &mut seen);
             if console.during("observing the fault", 1, watch).await.is_none() {
                 run.interrupted();
             }
@@ -200,6 +201,7 @@ impl Plan {
             if seen { run.fail(why) } else { run.no_fault(why) }
         }
         guardian.dismiss();
+        promises.fault_ended(fault);
         let whole = self.wait_until_whole(&mut run).await;
         run.step_ended(step);
         if let Some(state) = whole.as_ref().filter(|_| seen) {
@@ -215,7 +217,7 @@ impl Plan {
             run.live.steps[step].what = Text::new("Команда отмены сбоя", "The undo command runs");
         }
         let state = whole.as_ref().unwrap_or(&self.state);
-        Ok(conclude(run, probes, state, seen.then_some((began, whole.is_some())), options).await)
+        Ok(conclude(run, promises, state, seen.then_some((began, whole.is_some())), options).await)
     }
 
     fn restarted(&self, status: &proto::GetStatusResponse) -> bool {
@@ -223,7 +225,7 @@ impl Plan {
     }
 
     /// Waits for the fault's effect, sets `evident`, and lets the fault last. Returns when it must be undone.
-    async fn watch(&self, run: &mut Run<'_>, probes: &Probes, options: &Options, evident: &mut bool) {
+    async fn watch(&self, run: &mut Run<'_>, promises: &Promises, options: &Options, evident: &mut bool) {
         let (node, began) = (self.node, Instant::now());
         // For each node, the time at which it last looked normal.
         let mut normal: BTreeMap<u64, Instant> = self.state.nodes.keys().map(|id| (*id, began)).collect();
@@ -251,9 +253,7 @@ impl Plan {
                 *evident = true;
                 run.say(&format!("the fault has taken effect on node {node}"));
             }
-            if probes
-                .with(|observed| observed.waiting_since.is_some_and(|at| at.elapsed() > options.max_downtime))
-            {
+            if promises.waiting() > options.max_downtime {
                 return run.fail(Text::new(
                     "Кластер слишком долго не отвечал. Сбой снят досрочно.",
                     "The service was down for too long. The fault was undone early.",
@@ -337,7 +337,7 @@ pub(super) async fn transfer(
     options: &Options,
 ) -> Result<DrillReport, LiveError> {
     let (cluster, follower) = (run.cluster, state.choose(Role::Follower, options.follower)?);
-    let probes = Probes::start(&cluster.client, state, state.leader).await?;
+    let promises = cluster.promises(state, state.leader, options).await?;
     let (began, mut transfers) = (Instant::now(), 0);
     for to in [follower, state.leader] {
         tokio::time::sleep(CALM).await;
@@ -347,8 +347,10 @@ pub(super) async fn transfer(
         }
         let step =
             run.step(format!("Ведущим становится сервер {to}"), format!("Leadership goes to node {to}"));
-        let asked = Instant::now();
-        if let Err(why) = lead(cluster, state, to).await {
+        let (asked, fault) = (Instant::now(), promises.fault_began("leadership moves"));
+        let led = lead(cluster, state, to).await;
+        promises.fault_ended(fault);
+        if let Err(why) = led {
             run.fail(Text::new(
                 format!("Сервер {to} не стал ведущим ({why})."),
                 format!("Node {to} did not become the leader ({why})."),
@@ -360,7 +362,7 @@ pub(super) async fn transfer(
         transfers += 1;
     }
     run.report.injected.insert("leader-transfer".into(), transfers);
-    Ok(conclude(run, probes, state, (transfers > 0).then_some((began, true)), options).await)
+    Ok(conclude(run, promises, state, (transfers > 0).then_some((began, true)), options).await)
 }
 
 async fn lead(cluster: &LiveCluster, state: &ClusterState, to: u64) -> Result<(), String> {
@@ -374,20 +376,25 @@ async fn lead(cluster: &LiveCluster, state: &ClusterState, to: u64) -> Result<()
     .await
 }
 
-/// Stops the probes and runs the final checks. If there was a fault, `fault` has its start and says whether every member
+/// Judges the promises and runs the final checks. If there was a fault, `fault` has its start and says whether every member
 /// is back. Without a fault nothing is measured, so that no figure looks like a success.
 async fn conclude(
     mut run: Run<'_>,
-    probes: Probes,
+    promises: Promises,
     state: &ClusterState,
     fault: Option<(Instant, bool)>,
     options: &Options,
 ) -> DrillReport {
-    let (cluster, console, canary) = (run.cluster, run.console, probes.run.clone());
+    let (cluster, console) = (run.cluster, run.console);
     tokio::time::sleep(CALM).await;
-    let observed = probes.stop().await;
+    let whole = matches!(fault, Some((_, true)));
+    // The records must be on each member, or on any node if a member is missing.
+    let each = state.nodes.values().map(|(endpoint, _)| Some(*endpoint));
+    let endpoints = if whole { each.collect() } else { vec![None] };
+    let Findings { results, writes: observed, loss, leaders, .. } =
+        run.findings(promises, whole, &endpoints).await;
     let downtime = run.observed(&observed, fault.map_or_else(Instant::now, |(began, _)| began));
-    if let Some((_, whole)) = fault {
+    if fault.is_some() {
         run.report.downtime_ms = Some(millis(downtime));
         run.live.rto_ms = run.report.downtime_ms.filter(|_| observed.waiting_since.is_none());
         run.live.rto_limit_ms = millis(options.max_downtime);
@@ -398,21 +405,26 @@ async fn conclude(
             run.live.rto_limit_ms
         );
         run.check(Invariant::Progress, holds(served, text), "Простой больше допустимого");
-        let one_leader = observed.leaders.values().all(|leaders| leaders.len() == 1);
-        let text = format!("leaders by term: {:?}", observed.leaders);
+        let one_leader = leaders.values().all(|leaders| leaders.len() == 1);
+        let text = format!("leaders by term: {leaders:?}");
         run.check(Invariant::OneLeader, holds(one_leader, text), "Ведущих серверов было два");
-        match &canary {
-            Some(id) => read_back(&mut run, id, &observed.answers, whole.then_some(state)).await,
+        match loss {
+            Some(Ok(Loss { lost, repeated })) => {
+                let period =
+                    lost.first().zip(lost.last()).map(|(first, last)| millis(last.at - first.asked).max(1));
+                run.live.rpo_ms = Some(period.unwrap_or(0));
+                run.count(&observed.answers, &lost, repeated);
+            }
+            // The promise of writes is broken, and says why.
+            Some(Err(_)) => {}
             None => {
                 run.report.figures.insert("reads_answered".into(), observed.answers.len() as f64);
                 run.note_no_canary();
             }
         }
+        run.judged(results);
     }
-    if let Err(error) = probes::finish(&cluster.client, canary.as_deref()).await {
-        run.say(&format!("the next drill must wait for a minute, because the last record failed: {error}"));
-    }
-    if matches!(fault, Some((_, true))) {
+    if whole {
         let step = run.step("Сверка данных всех серверов", "The nodes compare their data");
         let compared = console.during("comparing the nodes' data", 1, cluster.compare_members(state)).await;
         run.step_ended(step);
@@ -424,34 +436,6 @@ async fn conclude(
         }
     }
     run.end()
-}
-
-/// Looks for every acknowledged record on each member of `whole`, or on any node if a member is missing.
-async fn read_back(run: &mut Run<'_>, id: &str, answers: &[probes::Answer], whole: Option<&ClusterState>) {
-    let endpoints: Vec<Option<usize>> =
-        whole.map_or(vec![None], |state| state.nodes.values().map(|(endpoint, _)| Some(*endpoint)).collect());
-    let (mut lost, mut repeated) = (BTreeMap::new(), 0);
-    for endpoint in endpoints {
-        let options = CallOptions { endpoint, ..CallOptions::default() };
-        let answer = run.cluster.client.call_with(proto::GetCanaryRequest::default(), options).await;
-        match answer {
-            Ok(answer) => {
-                let missing = probes::missing(id, answers, &answer.response);
-                lost.extend(missing.into_iter().map(|record| (record.number, record)));
-                repeated = repeated.max(answer.response.repeated);
-            }
-            Err(error) => {
-                return run.fail(Text::new(
-                    format!("Контрольные записи не удалось прочитать ({error})."),
-                    format!("The canary records could not be read ({error})."),
-                ));
-            }
-        }
-    }
-    let lost: Vec<_> = lost.into_values().collect();
-    let period = lost.first().zip(lost.last()).map(|(first, last)| millis(last.at - first.asked).max(1));
-    run.live.rpo_ms = Some(period.unwrap_or(0));
-    run.count(answers, &lost, repeated);
 }
 
 #[cfg(test)]

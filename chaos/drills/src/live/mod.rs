@@ -1,18 +1,17 @@
 //! Guarded drills that run against an operator's running cluster (R-O2).
 //!
 //! The guards are, in order:
-//! - The cluster must be able to lose a node (`cluster`), and no other drill may be running (`probes`).
+//! - The cluster must be able to lose a node (`cluster`), and no other drill may be running (`promises`).
 //! - The operator must type the cluster's name ([`LiveCluster::confirm`]).
-//! - Nothing is written except canary records and markers, which affect no office's work.
+//! - Nothing is written except canary records, small blanks and markers, which affect no office's work.
 //! - A fault is always undone: at its end, on a signal, when the cluster is in danger (`fault`), and when this program is
 //!   killed (`shell`, `preset`).
-//! - A rehearsal only reads the backup target (`rehearsal`).
+//! - A rehearsal only reads the backup target, unless it is asked to record its receipt (`rehearsal`).
 
 mod cluster;
 mod console;
 mod fault;
 mod preset;
-mod probes;
 mod rehearsal;
 mod run;
 mod shell;
@@ -24,6 +23,7 @@ pub use fault::Means;
 pub use preset::Preset;
 pub use rehearsal::Rehearsal;
 
+use crate::promises::Target;
 use fault::Fault;
 use okno_checks::report::{DrillReport, Outcome, Text};
 use rehearsal::Recovery;
@@ -159,7 +159,11 @@ pub struct Options {
     pub verify_within: Duration,
     /// The longest wait for the service that is allowed. A longer one ends the fault at once.
     pub max_downtime: Duration,
-    /// The follower to use. The default is the voter with the highest id.
+    /// The largest lag of the archive that is allowed.
+    pub max_rpo: Duration,
+    /// The backup target. Without it, a node lists its own.
+    pub target: Option<Target>,
+    /// The follower to use. The default is the one that writes the archive, or else the one with the highest id.
     pub follower: Option<u64>,
     pub means: Option<Means>,
     pub rehearsal: Option<Rehearsal>,
@@ -181,6 +185,11 @@ impl Options {
 impl LiveDrill {
     /// Checks that the options have what the drill needs, without calling anything.
     pub fn validate(&self, options: &Options) -> Result<(), LiveError> {
+        let mut words = options.target.iter().flat_map(|target| &target.bucket);
+        if let Some(other) = words.find(|word| word.starts_with('-') && !word.starts_with("--bucket-")) {
+            let text = format!("only the --bucket-… options of oknoctl may follow `--`, not {other:?}");
+            return Err(LiveError::Usage(text));
+        }
         match self.action {
             Action::Transfer => Ok(()),
             Action::Fault(..) => options.means(self).map(drop),
@@ -228,7 +237,7 @@ impl LiveDrill {
             Action::Rehearse(recovery) => {
                 let (state, rehearsal) = (cluster.serving().await?, options.rehearsal(self)?);
                 rehearsal.check(&state).await?;
-                rehearsal.run(begin(), &state, recovery, options.hold).await
+                rehearsal.run(begin(), &state, recovery, options).await
             }
         }
     }

@@ -1,27 +1,24 @@
 //! Rehearses a restore or a promotion of the standby in a spare directory.
 //!
 //! The RPO is the largest lag of the archive behind acknowledged canary records. The RTO is the time until a node on the
-//! recovered data accepts a write. Every `oknoctl` command that this module runs only reads the backup target.
+//! recovered data accepts a write. The copy must also be able to get every scan that it names. Only the
+//! receipt is ever written to the backup target, and only on request.
 
 use super::cluster::ClusterState;
 use super::console::poll;
-use super::probes::{self, Answer, Probes};
 use super::run::{Run, holds};
 use super::spare::Spare;
-use super::{LiveError, millis, shell};
-use crate::harness::cluster::{bare, binary_path};
-use crate::harness::process::die_with_parent;
+use super::{LiveError, Options, millis};
+use crate::harness::cluster::binary_path;
+use crate::promises::{self, Answer, Promise, Target, canary};
 use okno_checks::invariants::Invariant;
 use okno_checks::report::{DrillReport, Step, Text};
 use okno_client::v1 as proto;
 use serde_json::Value;
 use std::ffi::OsStr;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
-const SAMPLE_EVERY: Duration = Duration::from_millis(300);
 /// The time allowed for the recovered node to serve. It may first have to repeat erasures and purge its disk.
 const SERVES_WITHIN: Duration = Duration::from_secs(4 * 3_600);
 /// The free space needed beyond twice the backup's size, for the replayed log and the node's reserve.
@@ -38,38 +35,22 @@ pub(super) enum Recovery {
 /// The operator's choices for rehearsals.
 #[derive(Debug)]
 pub struct Rehearsal {
-    /// The directory or bucket URL of the backup target.
-    pub target: PathBuf,
-    /// The `--bucket-…` options of `oknoctl`.
-    pub bucket: Vec<String>,
+    pub target: Target,
+    /// True if a restore writes its receipt to the target.
+    pub record: bool,
     /// The file with the secret key of encrypted backups.
     pub identity: Option<PathBuf>,
     /// The directory in which a rehearsal creates and deletes its own.
     pub spare: PathBuf,
-    pub max_rpo: Duration,
     /// The default is four hours for a restore (R-R7) and two minutes for a promotion.
     pub max_rto: Option<Duration>,
     /// The time for which a real promotion waits for the old site to close.
     pub standby_lease: Duration,
 }
 
-/// The newest backup on the target.
-struct Newest {
-    bytes: u64,
-    encrypted: bool,
-    /// The last log index in the archive, and the time at which that was read.
-    archived_to: u64,
-    read_at: Instant,
-}
-
 impl Rehearsal {
     pub(super) fn validate(&self) -> Result<(), LiveError> {
         let usage = |text: String| Err(LiveError::Usage(text));
-        if let Some(other) =
-            self.bucket.iter().find(|word| word.starts_with('-') && !word.starts_with("--bucket-"))
-        {
-            return usage(format!("only the --bucket-… options of oknoctl may follow `--`, not {other:?}"));
-        }
         if let Some(path) = ["okno", "oknoctl"].map(binary_path).iter().find(|path| !path.is_file()) {
             return usage(format!(
                 "a rehearsal needs {}; install the package, or give --bin-dir",
@@ -79,7 +60,7 @@ impl Rehearsal {
         if let Some(Err(error)) = self.identity.as_ref().map(std::fs::File::open) {
             return usage(format!("--identity cannot be read: {error}"));
         }
-        match (self.spare.canonicalize(), self.target.canonicalize()) {
+        match (self.spare.canonicalize(), self.target.place.canonicalize()) {
             (Err(error), _) => usage(format!("--spare {}: {error}", self.spare.display())),
             (Ok(spare), Ok(target)) if spare.starts_with(&target) => {
                 usage("--spare is inside the backup target, to which a rehearsal never writes".into())
@@ -90,15 +71,16 @@ impl Rehearsal {
 
     /// Checks that there is a backup of this cluster and room for it, and describes the rehearsal.
     pub(super) async fn check(&self, state: &ClusterState) -> Result<String, LiveError> {
-        let newest = self.newest(state).await.map_err(LiveError::Unsafe)?;
-        if newest.encrypted && self.identity.is_none() {
+        let newest = self.target.newest(&state.id).await.map_err(LiveError::Unsafe)?;
+        let bytes = newest["bytes"].as_u64().unwrap_or(0);
+        if newest["encrypted"] == true && self.identity.is_none() {
             return Err(LiveError::Usage(
                 "the backup is encrypted: give its secret key with --identity".into(),
             ));
         }
-        let (needed, free) =
-            (2 * newest.bytes + SPACE_MARGIN, available(&self.spare).map_err(LiveError::Unsafe)?);
-        let (spare, target) = (self.spare.display(), self.target.display());
+        let (needed, free) = (2 * bytes + SPACE_MARGIN, available(&self.spare).map_err(LiveError::Unsafe)?);
+        let (spare, target) = (self.spare.display(), self.target.place.display());
+        let receipt = if self.record { ", except for a restore's receipt" } else { "" };
         if free < needed {
             return Err(LiveError::Unsafe(format!(
                 "{spare} has {} MiB free and needs {}",
@@ -107,8 +89,8 @@ impl Rehearsal {
             )));
         }
         Ok(format!(
-            "  {target} is only read. A copy of the data ({} MiB) is made in {spare} and deleted afterwards.",
-            newest.bytes.div_ceil(1 << 20)
+            "  {target} is only read{receipt}. A copy of the data ({} MiB) is made in {spare} and deleted afterwards.",
+            bytes.div_ceil(1 << 20)
         ))
     }
 
@@ -117,29 +99,32 @@ impl Rehearsal {
         mut run: Run<'_>,
         state: &ClusterState,
         recovery: Recovery,
-        hold: Duration,
+        options: &Options,
     ) -> Result<DrillReport, LiveError> {
         let (cluster, console) = (run.cluster, run.console);
         let mut spare = Spare::create(&self.spare)
             .map_err(|error| LiveError::Unsafe(format!("--spare {}: {error}", self.spare.display())))?;
-        let probes = Probes::start(&cluster.client, state, state.leader).await?;
-        let canary = probes.run.clone();
-        let mut archived_to = Some(0);
-        if canary.is_some() {
-            let measured = self.measure_lag(&mut run, &probes, state, hold);
-            archived_to = console.during("measuring the archive's lag", 1, measured).await;
-        } else {
-            run.note_no_canary();
+        let promises = cluster.promises(state, state.leader, options).await?;
+        let canary = promises.run().map(str::to_owned);
+        let step = run.step("Измерение отставания резервной копии", "The lag of the backup is measured");
+        match (&canary, promises.unmeasured().remove(&Promise::Archive)) {
+            (None, _) => run.note_no_canary(),
+            (_, Some(why)) => run.fail(Text::new(
+                format!("Отставание не измерено: {}.", why.ru),
+                format!("The lag was not measured: {}.", why.en),
+            )),
+            _ => {
+                _ = console.during("measuring the archive's lag", 1, tokio::time::sleep(options.hold)).await
+            }
         }
-        let mut observed = probes.stop().await;
-        run.observed(&observed, Instant::now());
-        if let Err(error) = probes::finish(&cluster.client, canary.as_deref()).await {
-            run.say(&format!(
-                "the next drill must wait for a minute, because the last record failed: {error}"
-            ));
-        }
-        observed.answers.retain(|answer| Some(answer.index) <= archived_to);
-        let archived = canary.as_deref().map(|id| (id, observed.answers.as_slice()));
+        let mut findings = run.findings(promises, true, &[None]).await;
+        run.step_ended(step);
+        run.observed(&findings.writes, Instant::now());
+        run.judged(findings.results);
+        run.live.rpo_ms = run.report.promise(Promise::Archive).and_then(|archive| archive.worst_ms);
+        run.live.rpo_limit_ms = millis(options.max_rpo);
+        findings.writes.answers.retain(|answer| answer.index <= findings.archived_to);
+        let archived = canary.as_deref().map(|id| (id, findings.writes.answers.as_slice()));
         let recovered = self.recover(&mut run, &mut spare, state, recovery, archived);
         let recovered = console.during("recovering the copy", 1, recovered).await;
         match recovered {
@@ -160,46 +145,6 @@ impl Rehearsal {
         Ok(run.end())
     }
 
-    /// Samples the archive's lag until the records of the first `hold` are archived, or the lag exceeds its limit. Returns
-    /// the log index that the archive has reached.
-    async fn measure_lag(
-        &self,
-        run: &mut Run<'_>,
-        probes: &Probes,
-        state: &ClusterState,
-        hold: Duration,
-    ) -> u64 {
-        let step = run.step("Измерение отставания резервной копии", "The lag of the backup is measured");
-        let (began, mut worst, mut goal, mut reached) = (Instant::now(), Duration::ZERO, None, 0);
-        while worst <= self.max_rpo && goal.is_none_or(|goal| reached < goal) {
-            tokio::time::sleep(SAMPLE_EVERY).await;
-            let newest = match self.newest(state).await {
-                Ok(newest) => newest,
-                Err(why) => {
-                    run.fail(Text::new(
-                        format!("Резервные копии не читаются ({why})."),
-                        format!("The backup target cannot be read ({why})."),
-                    ));
-                    return reached;
-                }
-            };
-            reached = newest.archived_to;
-            worst = worst.max(probes.with(|observed| lag(&observed.answers, reached, newest.read_at)));
-            if goal.is_none() && began.elapsed() >= hold {
-                goal = probes.with(|observed| observed.answers.last().map(|answer| answer.index));
-            }
-        }
-        run.step_ended(step);
-        (run.live.rpo_ms, run.live.rpo_limit_ms) = (Some(millis(worst)), millis(self.max_rpo));
-        if worst > self.max_rpo {
-            run.fail(Text::new(
-                "Резервная копия отстаёт больше допустимого. Измерение остановлено, и потеря может быть больше указанной.",
-                "The backup lags more than is allowed. The measurement was stopped, so the loss may be larger than shown.",
-            ));
-        }
-        reached
-    }
-
     /// Makes the copy, starts a node on it, and looks for the `archived` records of the canary's run.
     async fn recover(
         &self,
@@ -211,6 +156,7 @@ impl Rehearsal {
     ) -> Result<String, String> {
         let (made, before_start, limit) = match recovery {
             Recovery::Restore => {
+                self.check_scans(run, spare, state).await?;
                 let (made, took) = self.restore(run, &spare.data(), state).await?;
                 (made, took, Duration::from_secs(4 * 3_600))
             }
@@ -241,10 +187,10 @@ impl Rehearsal {
             let canary = client.call(proto::GetCanaryRequest::default()).await;
             let canary =
                 canary.map_err(|error| format!("the canary records cannot be read: {error}"))?.response;
-            run.count(archived, &probes::missing(id, archived, &canary), canary.repeated);
+            run.count(archived, &canary::missing(id, archived, &canary), canary.repeated);
             // The copy may end within another run, which would exclude this one.
             let latest = if canary.run.is_empty() { id } else { &canary.run };
-            probes::finish(&client, Some(latest))
+            promises::release(&client, Some(latest))
                 .await
                 .map_err(|error| format!("the node accepts no write: {error}"))?;
         }
@@ -256,6 +202,27 @@ impl Rehearsal {
             "The time was measured on one host. It excludes the decision, the change of addresses, and the return of scans, which follows while the offices work.",
         ));
         holds(rto <= limit, format!("the copy served after {rto} ms, and {limit} ms are allowed"))
+    }
+
+    /// Checks that the target has every scan that the restored state would name. A node on the copy serves without them.
+    async fn check_scans(
+        &self,
+        run: &mut Run<'_>,
+        spare: &Spare,
+        state: &ClusterState,
+    ) -> Result<(), String> {
+        let step = run.step("Проверка сканов в резервной копии", "The backup's scans are checked");
+        let scratch = spare.scratch().map_err(|error| format!("--spare: {error}"))?.display().to_string();
+        let command = if self.record { "rehearse" } else { "verify" };
+        self.oknoctl(&["backup", command, "--scratch", &scratch, "--target"], state, true).await?;
+        run.step_ended(step);
+        if !self.record {
+            run.live.notes.push(Text::new(
+                "Репетиция не записана в хранилище, и `oknoctl backup list` её не покажет. Для записи добавьте --record.",
+                "The rehearsal is not recorded on the target, so `oknoctl backup list` does not show it. Add --record for that.",
+            ));
+        }
+        Ok(())
     }
 
     /// Returns the result of the restore and its duration.
@@ -311,60 +278,14 @@ impl Rehearsal {
         Ok((made, took + self.standby_lease))
     }
 
-    async fn newest(&self, state: &ClusterState) -> Result<Newest, String> {
-        let listed = self.oknoctl(&["backup", "list", "--target"], state, false).await?;
-        let newest = listed["backups"].as_array().and_then(|backups| backups.last());
-        let newest = newest.ok_or("the target has no backup of this cluster")?;
-        let Some(archived_to) = newest["archived_to"].as_u64() else {
-            return Err(format!("the newest backup is unreadable: {}", newest["problem"]));
-        };
-        let read = newest["archive_read_ms"].as_u64().map(|ms| UNIX_EPOCH + Duration::from_millis(ms));
-        let ago = read.and_then(|read| SystemTime::now().duration_since(read).ok()).unwrap_or_default();
-        Ok(Newest {
-            bytes: newest["bytes"].as_u64().unwrap_or(0),
-            encrypted: newest["encrypted"].as_bool().unwrap_or(false),
-            archived_to,
-            read_at: Instant::now().checked_sub(ago).unwrap_or_else(Instant::now),
-        })
-    }
-
-    /// Runs `oknoctl` with `words`, the last of which is the option that takes the target, and returns its JSON. Dropping
-    /// the future kills the program.
+    /// Runs `oknoctl` on the target; see [`Target::oknoctl`].
     async fn oknoctl(&self, words: &[&str], state: &ClusterState, needs_key: bool) -> Result<Value, String> {
-        let failed = |error: std::io::Error| format!("oknoctl cannot be run: {error}");
-        let mut command = bare(&binary_path("oknoctl"));
-        command
-            .args(["--output", "json"])
-            .args(words)
-            .arg(&self.target)
-            .args(["--of", &state.id])
-            .args(&self.bucket);
-        if let Some(identity) = self.identity.as_ref().filter(|_| needs_key) {
-            command.arg("--identity").arg(identity);
-        }
-        let mut errors = tempfile::tempfile().map_err(failed)?;
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(errors.try_clone().map_err(failed)?);
-        command.process_group(0);
-        die_with_parent(&mut command);
-        let child = tokio::process::Command::from(command).kill_on_drop(true).spawn().map_err(failed)?;
-        let output = child.wait_with_output().await.map_err(failed)?;
-        if !output.status.success() {
-            return Err(format!("oknoctl {}: {}", words[0], message(&shell::tail(&mut errors))));
-        }
-        serde_json::from_slice(&output.stdout).map_err(|error| format!("oknoctl printed no JSON: {error}"))
+        let identity =
+            self.identity.as_ref().filter(|_| needs_key).map(|path| format!("--identity={}", path.display()));
+        let (option, command) = words.split_last().expect("a command ends with the option for the target");
+        let words = Vec::from_iter(command.iter().copied().chain(identity.as_deref()).chain([*option]));
+        self.target.oknoctl(&words, &state.id).await
     }
-}
-
-/// Returns the message of an error that `oknoctl` printed as JSON, or else the whole text.
-fn message(text: &str) -> String {
-    let error: Value = serde_json::from_str(text).unwrap_or_default();
-    error["error"]["message"].as_str().unwrap_or(text).to_owned()
-}
-
-/// Returns the period whose acknowledged records would be lost at `moment` if the archive ends at `archived_to`.
-fn lag(answers: &[Answer], archived_to: u64, moment: Instant) -> Duration {
-    let oldest = answers.iter().find(|answer| answer.index > archived_to);
-    oldest.map_or(Duration::ZERO, |answer| moment.saturating_duration_since(answer.at))
 }
 
 /// Returns the free bytes of a directory's file system.
@@ -376,23 +297,4 @@ fn available(folder: &Path) -> Result<u64, String> {
         .nth(1)
         .and_then(|line| line.trim().parse().ok())
         .ok_or_else(|| format!("df printed {output:?}"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_lag_counts_from_the_oldest_acknowledged_record_beyond_the_archive() {
-        let start = Instant::now();
-        let at = |seconds| start + Duration::from_secs(seconds);
-        let answers = [(10, 1), (20, 2), (30, 9)].map(|(index, s)| Answer {
-            number: 1,
-            index,
-            asked: start,
-            at: at(s),
-        });
-        let lags = [0, 10, 20, 30].map(|archived_to| lag(&answers, archived_to, at(5)).as_secs());
-        assert_eq!(lags, [4, 3, 0, 0]);
-    }
 }

@@ -2,8 +2,8 @@
 
 use super::cluster::LiveCluster;
 use super::console::Console;
-use super::probes::{Answer, Observed};
 use super::{Action, LiveDrill, millis};
+use crate::promises::{self, Answer, Findings, PromiseResult, Promises, Span, Verdict, Writes};
 use okno_checks::invariants::{CheckResult, Invariant};
 use okno_checks::report::{DrillReport, Live, Marker, Outcome, Step, Text};
 use std::time::{Duration, Instant, SystemTime};
@@ -125,9 +125,45 @@ impl<'a> Run<'a> {
         ));
     }
 
-    /// Adds the probes' observations to the report. Returns the longest wait that ended after `since`.
-    pub fn observed(&mut self, observed: &Observed, since: Instant) -> Duration {
-        let now = Instant::now();
+    /// Ends the observation of the promises, and lets the next drill begin. It waits for their verdicts only if `settle` is set.
+    pub async fn findings(
+        &mut self,
+        mut promises: Promises,
+        settle: bool,
+        endpoints: &[Option<usize>],
+    ) -> Findings {
+        promises.stop().await;
+        if settle
+            && self
+                .console
+                .during("waiting for the archive and for doctor", 1, promises.settle())
+                .await
+                .is_none()
+        {
+            self.interrupted();
+        }
+        let canary = promises.run().map(str::to_owned);
+        let findings = promises.conclude(endpoints).await;
+        if let Err(error) = promises::release(&self.cluster.client, canary.as_deref()).await {
+            self.say(&format!(
+                "the next drill must wait for a minute, because the last record failed: {error}"
+            ));
+        }
+        findings
+    }
+
+    /// Records the results of the standing promises.
+    pub fn judged(&mut self, results: Vec<PromiseResult>) {
+        for broken in results.iter().filter(|result| result.verdict == Verdict::Broken) {
+            let Text { ru, en } = broken.text();
+            self.fail(Text::new(ru + ".", en + "."));
+        }
+        self.report.promises = results;
+    }
+
+    /// Adds the canary's waits to the report. Returns the longest one that ended after `since`.
+    pub fn observed(&mut self, observed: &Writes, since: Instant) -> Duration {
+        let now = observed.stopped.unwrap_or_else(Instant::now);
         self.live.observed_ms = self.ms(now);
         let buckets = usize::try_from(self.live.observed_ms / BUCKET_MS + 1).unwrap_or(1);
         let (mut counts, mut latencies) = (vec![0; buckets], vec![0.0_f64; buckets]);
@@ -139,9 +175,7 @@ impl<'a> Run<'a> {
         let timeline = &mut self.report.timeline;
         (timeline.bucket_ms, timeline.acknowledged, timeline.latency_max_ms) = (BUCKET_MS, counts, latencies);
         self.report.errors.clone_from(&observed.errors);
-        let answered = observed.answers.iter().map(|answer| (answer.asked, answer.at));
-        let waits =
-            answered.chain(observed.waiting_since.map(|asked| (asked, now))).filter(|(_, to)| *to > since);
+        let waits = observed.waits(now).map(|Span { from, to }| (from, to)).filter(|(_, to)| *to > since);
         let outages = waits.clone().filter(|(from, to)| *to - *from >= NOTICEABLE).take(OUTAGES_MAX);
         self.live.outages = outages.map(|(from, to)| (self.ms(from), self.ms(to))).collect();
         waits.map(|(from, to)| to - from).max().unwrap_or_default()

@@ -46,6 +46,12 @@ impl Spare {
         self.folder.path().join("data")
     }
 
+    /// Creates a directory for a command's temporary copy of the data.
+    pub fn scratch(&self) -> std::io::Result<PathBuf> {
+        let path = self.folder.path().join("scratch");
+        std::fs::create_dir(&path).map(|()| path)
+    }
+
     /// Starts node 1 of the cluster with this name and id, and returns an administrator's client for it.
     pub fn start(&mut self, name: &str, id: &str) -> Result<Client, Box<dyn Error>> {
         let folder = self.folder.path();
