@@ -8,6 +8,6 @@ use clap::Parser;
 struct Arguments;
 
 fn main() {
-    okno_program::record_commit!();
+    okno_program::start!();
     Arguments::parse();
 }

@@ -1,6 +1,6 @@
 //! The text of `--version`, for example `okno 0.2.0 (commit 8841e53, feature level 8)`.
 //!
-//! The commit is compiled into each program's `main.rs` by [`record_commit!`](crate::record_commit), and into no
+//! The commit is compiled into each program's `main.rs` by [`start!`](crate::start), and into no
 //! library. A new commit therefore relinks the programs and recompiles nothing else.
 
 use std::sync::OnceLock;
@@ -10,16 +10,6 @@ use std::sync::OnceLock;
 pub const FEATURE_LEVEL: u32 = 11;
 
 static TEXT: OnceLock<String> = OnceLock::new();
-
-/// Records the commit that the program was built from. Call it in `main`, before the arguments are parsed.
-///
-/// The commit comes from the variable `SOURCE_COMMIT` at compile time, which the Makefile sets.
-#[macro_export]
-macro_rules! record_commit {
-    () => {
-        $crate::version::set_commit(option_env!("SOURCE_COMMIT"))
-    };
-}
 
 #[doc(hidden)]
 pub fn set_commit(commit: Option<&str>) {

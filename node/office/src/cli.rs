@@ -93,7 +93,6 @@ fn load(cli: &Cli) -> Result<Settings, SettingsError> {
 }
 
 fn with_settings(command: Option<&Command>, settings: &Settings) -> Result<ExitCode> {
-    disable_core_dumps().context("switching core dumps off")?;
     match command {
         Some(Command::Check) => check(settings)?,
         Some(Command::Join { code }) => {
@@ -114,19 +113,6 @@ fn with_settings(command: Option<&Command>, settings: &Settings) -> Result<ExitC
         _ => {}
     }
     Ok(ExitCode::SUCCESS)
-}
-
-/// Disables core dumps, which would write the key and personal data to disk unencrypted.
-#[allow(unsafe_code)]
-fn disable_core_dumps() -> io::Result<()> {
-    let none = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
-    // SAFETY: setrlimit gets a pointer to a struct that outlives the call, and prctl gets no pointer. Both
-    // are needed, because dumps that are piped to a program ignore the limit.
-    let failed = unsafe {
-        libc::setrlimit(libc::RLIMIT_CORE, &none) != 0
-            || libc::prctl(libc::PR_SET_DUMPABLE, 0 as libc::c_ulong) != 0
-    };
-    if failed { Err(io::Error::last_os_error()) } else { Ok(()) }
 }
 
 fn check(settings: &Settings) -> Result<()> {

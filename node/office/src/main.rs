@@ -7,7 +7,7 @@ use std::process::ExitCode;
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> ExitCode {
-    okno_program::record_commit!();
+    okno_program::start!();
     // This must come first, because all TLS code uses the process-wide provider.
     if rustls::crypto::ring::default_provider().install_default().is_err() {
         eprintln!("okno-office: another cryptography provider is installed");

@@ -19,7 +19,7 @@ static ALLOCATOR_OPTIONS: &u8 = &match cfg!(debug_assertions) {
 .to_bytes_with_nul()[0];
 
 fn main() -> ExitCode {
-    okno_program::record_commit!();
+    okno_program::start!();
     // Install the crypto provider first, because all TLS code uses the process-wide default.
     if rustls::crypto::ring::default_provider().install_default().is_err() {
         eprintln!("okno: another cryptography provider is installed");

@@ -81,7 +81,7 @@ enum Command {
 }
 
 fn main() -> ExitCode {
-    okno_program::record_commit!();
+    okno_program::start!();
     run(Arguments::parse()).unwrap_or_else(|error| {
         eprintln!("okno-signer: {error:#}");
         ExitCode::FAILURE

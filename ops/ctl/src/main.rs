@@ -8,6 +8,6 @@ const _: () = assert!(
 );
 
 fn main() -> ExitCode {
-    okno_program::record_commit!();
+    okno_program::start!();
     okno_ctl::cli::main()
 }

@@ -13,7 +13,7 @@ const WORKERS: usize = 16;
 const REEXEC_ENV: &str = "OKNO_STATE_HAS_ENGINE";
 
 fn main() -> ExitCode {
-    okno_program::record_commit!();
+    okno_program::start!();
     match run(&Options::parse()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {

@@ -17,7 +17,7 @@ use std::time::Duration;
 pub const WORKSTATION_LOST: Drill = Drill {
     name: "workstation-lost",
     faults: &[35],
-    needs: &[Need::Oknoctl],
+    needs: &[Need::Root, Need::Oknoctl],
     scenario: "Twenty clients hold streams of changes open; half of them are killed (SIGKILL), the others stand still \
                (SIGSTOP) with their connections open while changes come.",
     expected: "Nobody else notices: the nodes let the dead go, hold back for the standing ones no more than their bounds \

@@ -1,7 +1,7 @@
 //! Drills in which a node runs out of file descriptors or memory.
 
 use crate::bench::{Bench, Fault};
-use crate::drill::{Drill, no_fault};
+use crate::drill::{Drill, Need, no_fault};
 use crate::drills::process::{NEXT_WRITE_WITHIN, REDUNDANT_WITHIN, SOME_WRITES};
 use crate::harness::plan::Plan;
 use crate::limits::{self, Resource};
@@ -15,7 +15,7 @@ const LIMITED_FOR: Duration = Duration::from_secs(8);
 pub const OUT_OF_DESCRIPTORS: Drill = Drill {
     name: "out-of-descriptors",
     faults: &[41],
-    needs: &[],
+    needs: &[Need::Root],
     scenario: "The leader is left no file descriptor beyond those it has (prlimit), while new connections knock and its store \
                wants new files.",
     expected: "It bears it, or ends at once rather than half work; the cluster serves on; with its descriptors back, or \

@@ -133,10 +133,10 @@ fn process_id(id: u32) -> libc::pid_t {
     libc::pid_t::try_from(id).expect("process ids are small")
 }
 
-/// Returns true if a process's executable has this file name.
+/// Returns true if a process was started under this file name. Only root may read the `exe` of a program that forbids dumps.
 fn runs(id: u32, program: &str) -> bool {
-    let file = std::fs::read_link(format!("/proc/{id}/exe"));
-    file.is_ok_and(|file| file.file_name().is_some_and(|name| name == program))
+    let line = std::fs::read_to_string(format!("/proc/{id}/cmdline")).unwrap_or_default();
+    line.split('\0').next().and_then(|path| path.rsplit('/').next()) == Some(program)
 }
 
 fn first_child(id: u32) -> Option<u32> {

@@ -32,7 +32,7 @@ enum Command {
 }
 
 fn main() -> ExitCode {
-    okno_program::record_commit!();
+    okno_program::start!();
     let arguments = Arguments::parse();
     program::main(|| start(arguments))
 }

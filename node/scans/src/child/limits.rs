@@ -16,6 +16,9 @@ const NICE: libc::c_int = 10;
 pub fn enter(limits: &Limits) -> io::Result<()> {
     // The node's unit makes it the OOM killer's last choice; make this process the first. Some kernels do not
     // allow it.
+    // SAFETY: prctl gets no pointer. Only a dumpable process owns its files in /proc. This one holds no data yet, and is
+    // made undumpable again below.
+    unsafe { libc::prctl(libc::PR_SET_DUMPABLE, 1 as libc::c_ulong) };
     let _ = std::fs::write("/proc/self/oom_score_adj", "1000");
     // Add the address space already in use, by code and the allocator, to the job's limit.
     let statm = std::fs::read_to_string("/proc/self/statm")?;

@@ -43,7 +43,7 @@ const NEXT_RELEASE: &str = "OKNO_NEXT_RELEASE";
 const USAGE: u8 = 2;
 
 fn main() -> ExitCode {
-    okno_program::record_commit!();
+    okno_program::start!();
     if let Err(message) = choose_mutant() {
         eprintln!("okno-faulty: {message}");
         return ExitCode::from(USAGE);

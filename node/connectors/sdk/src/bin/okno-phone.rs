@@ -21,7 +21,7 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
-    okno_program::record_commit!();
+    okno_program::start!();
     let arguments = Arguments::parse();
     program::main(|| start(&arguments))
 }
