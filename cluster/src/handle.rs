@@ -242,11 +242,11 @@ impl ClusterHandle {
         all
     }
 
-    /// Transfers leadership to `to`, or by default to the most up-to-date member. Returns the new leader once
+    /// Transfers leadership to `to`, or by default to the best successor. Returns the new leader once
     /// it is confirmed.
     pub async fn transfer_leader(&self, to: Option<NodeId>) -> Result<NodeId, TransferError> {
         let (ticket, answer) = self.hub.await_transfer();
-        self.hub.push(Event::Transfer { ticket, to });
+        self.hub.push(Event::Transfer { ticket, why: to.into() });
         // The driver has its own timeout. This one covers a raft thread that is stuck in disk I/O.
         let timeout = self.hub.limits.exchange + self.hub.limits.disk_slow * 2;
         match tokio::time::timeout(timeout, answer).await {
@@ -377,6 +377,17 @@ impl ClusterHandle {
         let done = self.log().is_none_or(|log| log.truncated().0 >= index);
         self.hub.purged.store(if done { 0 } else { index }, Release);
         done
+    }
+
+    /// Removes the files of an interrupted snapshot transfer, which may hold erased data. Returns false while a transfer
+    /// runs. Blocks.
+    pub fn discard_incoming_snapshot(&self) -> Result<bool, okno_storage::error::StorageError> {
+        crate::shell::snapshots::discard_incoming(&self.hub)
+    }
+
+    /// Sets the free space that is left until the disk refuses new work. The log is kept no larger than that.
+    pub fn set_disk_room(&self, bytes: u64) {
+        self.hub.disk_room.store(bytes, Release);
     }
 
     /// Sets the learners that hold all data stored outside the log, and so may be promoted once their log has

@@ -101,7 +101,7 @@ section! {
         /// up from a snapshot of the database. Unless it is set, it is a week, and ten minutes during a purge.
         keep_log_for: Option<Duration> = None;
         /// The approximate maximum size of the log retained for lagging members. Unless it is set, it is a tenth
-        /// of the disk's free space, and at least 4 GiB.
+        /// of the disk's free space, and at least 4 GiB. It never exceeds the free space above `disk.stop_new`.
         keep_log_bytes: Option<Bytes> = None;
         /// The number of most recent log entries that are always retained.
         keep_log_entries: u64 ["entries"] = 10_000, at_least(1);
@@ -132,11 +132,12 @@ fn check_timings(raft: &RaftSection) -> Result<(), InvalidSetting> {
 }
 
 impl RaftSection {
-    /// Returns the log retention limits on a disk with this much free space.
-    pub fn retention(&self, free_bytes: u64) -> Retention {
+    /// Returns the log retention limits on a disk with this much free space, of which `room` is left until it refuses new work.
+    /// The log never takes more than it leaves of that, so an absent member cannot close the others.
+    pub fn retention(&self, free_bytes: u64, room: u64) -> Retention {
         Retention {
             tail: self.keep_log_entries,
-            bytes_max: self.keep_log_bytes.map_or((free_bytes / 10).max(4 << 30), |bytes| bytes.0),
+            bytes_max: self.keep_log_bytes.map_or((free_bytes / 10).max(4 << 30), |bytes| bytes.0).min(room),
         }
     }
 

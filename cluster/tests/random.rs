@@ -103,7 +103,7 @@ impl Play {
             }
             95 => {
                 let to = self.node();
-                self.world.feed(node, vec![Event::Transfer { ticket: 0, to: Some(to) }]);
+                self.world.feed(node, vec![Event::Transfer { ticket: 0, why: Some(to).into() }]);
             }
             96 => {
                 let other = self.node();

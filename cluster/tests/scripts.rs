@@ -99,7 +99,7 @@ impl Runner for World {
             "transfer" => {
                 let node = id()?;
                 let to = args.lookup_parse("to")?;
-                self.feed(node, vec![Event::Transfer { ticket: 1, to }]);
+                self.feed(node, vec![Event::Transfer { ticket: 1, why: to.into() }]);
             }
             "stop-intake" => {
                 let node = id()?;

@@ -13,7 +13,7 @@
 //!   elections for a similar reason).
 //! - A leader that applies its own removal steps down before raft removes it.
 
-use super::{driver::Driver, event::Effects, pins::Members};
+use super::{driver::Driver, event::Effects, pins::Members, transfer::Standing};
 use crate::{
     api::NodeId,
     limits::ms,
@@ -57,6 +57,8 @@ pub struct PeerInfo {
     /// The learners that hold all data stored outside the log. The leader promotes only these automatically.
     /// `None` means that there is no such data.
     pub complete: Option<BTreeSet<NodeId>>,
+    /// How well each member, this one included, could lead. One that is not listed counts as sound.
+    pub standings: BTreeMap<NodeId, Standing>,
 }
 
 impl PeerInfo {
@@ -72,6 +74,7 @@ impl PeerInfo {
             incarnations: members.incarnations().clone(),
             new_addresses: members.new_addresses(),
             complete: None,
+            standings: BTreeMap::new(),
         }
     }
 }

@@ -3,6 +3,7 @@
 use super::{
     change::{ConfigEntry, Configured, PeerInfo},
     snapshots::SnapshotInfo,
+    transfer::Reason,
 };
 use crate::{
     api::{Lane, NodeId, Proposal, ProposalOutcome, ReadError, RoleState, Settled},
@@ -41,7 +42,7 @@ pub enum Event {
     /// Requests a leadership transfer. The result appears in [`Effects::transfers`].
     Transfer {
         ticket: u64,
-        to: Option<NodeId>,
+        why: Reason,
     },
     /// Requests a membership change or its dry run. The result appears in [`Effects::changes`].
     Change {

@@ -7,8 +7,12 @@ use crate::{
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// The number of samples in a median.
+/// The number of round trips in a median.
 const SAMPLES: usize = 5;
+/// A node's sync time is the 90th percentile of this many syncs, so that a disk that often stalls counts as slow.
+const SYNCS: usize = 50;
+/// Older syncs are forgotten, because an idle node would take an hour to replace them.
+const SYNC_COUNTS_FOR_MS: u64 = 60_000;
 /// A node is much slower if its estimate exceeds this multiple of another's, plus the margin. The margin alone suffices
 /// for a node that is too slow to vote in time.
 const SLOWER_FACTOR: u64 = 3;
@@ -52,7 +56,7 @@ struct Peer {
     round_trips: Samples,
 }
 
-/// The evidence that this node is much slower than `faster`.
+/// The evidence that this node is much slower than `faster`, which need not be the one to take over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Slowness {
     pub sync_ms: u64,
@@ -76,7 +80,9 @@ pub struct Latency {
     own: NodeId,
     limits: Limits,
     pub voters: BTreeSet<NodeId>,
-    syncs: Samples,
+    /// The recent syncs, newest first: the time of the report before each, and its duration.
+    syncs: VecDeque<(u64, u64)>,
+    reported_ms: u64,
     peers: BTreeMap<NodeId, Peer>,
     slower: Option<(u64, Slowness)>,
 }
@@ -87,7 +93,33 @@ impl Latency {
     }
 
     pub fn record_sync(&mut self, took_ms: u64) {
-        self.syncs.push(took_ms);
+        self.syncs.truncate(SYNCS - 1);
+        self.syncs.push_front((self.reported_ms, took_ms));
+    }
+
+    /// Missing samples count as 0.
+    fn sync_ms(&self) -> u64 {
+        let mut sorted = Vec::from_iter(self.syncs.iter().map(|(_, took_ms)| *took_ms));
+        sorted.sort_unstable();
+        sorted.into_iter().nth_back(SYNCS / 10).unwrap_or(0)
+    }
+
+    fn is_much_slower(&self, own_ms: u64, other_ms: u64) -> bool {
+        let factor = if own_ms > ms(self.limits.vote) { 1 } else { SLOWER_FACTOR };
+        // Votes split again and again beyond the supported 80 % of the election timeout.
+        let percent = |time_ms: u64| time_ms.saturating_mul(100) / ms(self.limits.vote);
+        let splits_votes = percent(own_ms) > 83 && percent(other_ms) <= 80;
+        splits_votes || own_ms.saturating_sub(SLOWER_MARGIN_MS) / factor > other_ms
+    }
+
+    /// Returns a member's estimate, and whether this node is much slower than that.
+    pub fn of(&self, node: NodeId) -> (Option<u64>, bool) {
+        let commit_ms = self.peers.get(&node).and_then(|peer| peer.commit_ms);
+        let own_ms = self.slower.map(|(_, own)| own.sync_ms + own.round_trip_ms);
+        (
+            commit_ms,
+            own_ms.zip(commit_ms).is_some_and(|(own_ms, other_ms)| self.is_much_slower(own_ms, other_ms)),
+        )
     }
 
     pub fn on_report(&mut self, from: NodeId, report: &LatencyReport, now_ms: u64) {
@@ -101,21 +133,18 @@ impl Latency {
 
     /// Compares the estimates, and returns this node's next report.
     pub fn report(&mut self, may_lead: bool, now_ms: u64) -> LatencyReport {
+        self.reported_ms = now_ms;
+        self.syncs.retain(|(at_ms, _)| now_ms <= at_ms + SYNC_COUNTS_FOR_MS);
         self.peers.retain(|_, peer| now_ms.saturating_sub(peer.heard_ms) <= ms(self.limits.exchange));
         let linked =
             self.peers.iter().filter(|(id, peer)| self.voters.contains(id) && !peer.round_trips.0.is_empty());
         let mut trips: Vec<u64> =
             linked.clone().map(|(_, peer)| peer.round_trips.median()).chain([0]).collect();
         trips.sort_unstable();
-        let (sync_ms, round_trip_ms) = (self.syncs.median(), trips.get(self.voters.len() / 2).copied());
+        let (sync_ms, round_trip_ms) = (self.sync_ms(), trips.get(self.voters.len() / 2).copied());
         let fastest = linked.filter_map(|(id, peer)| Some((peer.commit_ms?, *id))).min();
         self.slower = round_trip_ms.zip(fastest).and_then(|(round_trip_ms, (faster_ms, faster))| {
-            let own_ms = sync_ms + round_trip_ms;
-            let factor = if own_ms > ms(self.limits.vote) { 1 } else { SLOWER_FACTOR };
-            // Votes split again and again beyond the supported 80 % of the election timeout.
-            let percent = |time_ms: u64| time_ms.saturating_mul(100) / ms(self.limits.vote);
-            let splits_votes = percent(own_ms) > 83 && percent(faster_ms) <= 80;
-            let is_slower = splits_votes || own_ms.saturating_sub(SLOWER_MARGIN_MS) / factor > faster_ms;
+            let is_slower = self.is_much_slower(sync_ms + round_trip_ms, faster_ms);
             let since_ms = self.slower.map_or(now_ms, |(since_ms, _)| since_ms);
             is_slower.then_some((since_ms, Slowness { sync_ms, round_trip_ms, faster, faster_ms }))
         });
@@ -154,14 +183,35 @@ mod tests {
     }
 
     #[test]
+    fn a_disk_that_often_stalls_is_slow_until_that_is_a_minute_ago() {
+        let slow_seconds = |stalls_every: u64| {
+            let mut latency = Latency { voters: [1, 2, 3].into(), ..Latency::new(1, Limits::default()) };
+            let is_slow = |second: &u64| {
+                let now_ms = second * 1_000;
+                for sync in (2 * second..2 * second + 2).filter(|_| *second <= 60) {
+                    latency.record_sync(if sync % stalls_every == 0 { 800 } else { 2 });
+                }
+                let report =
+                    LatencyReport { sent_ms: 7, echoes: [(1, now_ms - 1)].into(), commit_ms: Some(3) };
+                latency.on_report(2, &report, now_ms);
+                latency.report(true, now_ms);
+                latency.slowness(now_ms).is_some()
+            };
+            Vec::from_iter((1..200).filter(is_slow))
+        };
+        assert_eq!(slow_seconds(4), Vec::from_iter(22..110));
+        assert!(slow_seconds(20).is_empty());
+    }
+
+    #[test]
     fn only_a_large_and_lasting_difference_counts() {
-        assert_eq!(after(15, 400, 1, Some(5)), Some(2));
-        assert_eq!(after(15, 1, 300, Some(5)), Some(2));
+        assert_eq!(after(16, 400, 1, Some(5)), Some(2));
+        assert_eq!(after(16, 1, 300, Some(5)), Some(2));
         assert_eq!(after(9, 400, 1, Some(5)), None, "it is brief");
-        assert_eq!(after(15, 90, 1, Some(1)), None, "it is small");
-        assert_eq!(after(15, 100, 300, Some(300)), None, "all are slow");
-        assert_eq!(after(15, 17, 451, Some(161)), Some(2), "its votes would split");
-        assert_eq!(after(15, 400, 300, Some(300)), Some(2), "it would vote too late");
-        assert_eq!(after(15, 400, 1, None), None, "the other node should not lead");
+        assert_eq!(after(16, 90, 1, Some(1)), None, "it is small");
+        assert_eq!(after(16, 100, 300, Some(300)), None, "all are slow");
+        assert_eq!(after(16, 17, 451, Some(161)), Some(2), "its votes would split");
+        assert_eq!(after(16, 400, 300, Some(300)), Some(2), "it would vote too late");
+        assert_eq!(after(16, 400, 1, None), None, "the other node should not lead");
     }
 }

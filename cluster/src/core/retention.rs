@@ -25,8 +25,8 @@ pub struct LogPositions<'a> {
     pub others: &'a [u64],
     /// The index of a snapshot that is retained or being taken. Later entries must stay.
     pub pinned: Option<u64>,
-    /// The average size of an entry, in bytes.
-    pub entry_bytes: u64,
+    /// The index through which the log exceeds [`Retention::bytes_max`], or 0.
+    pub too_large: u64,
 }
 
 /// The minimum number of entries per truncation, unless the configured tail is shorter.
@@ -38,38 +38,10 @@ pub fn truncate_through(retention: Retention, positions: LogPositions<'_>) -> u6
         return positions.last_index;
     }
     let wanted = positions.others.iter().copied().min().unwrap_or(u64::MAX);
-    let room = retention.bytes_max / positions.entry_bytes.max(1);
-    let too_long = positions.last_index.saturating_sub(room);
-    let through = wanted.max(too_long);
+    let through = wanted.max(positions.too_large);
     let own = positions.applied.saturating_sub(retention.tail);
     let through = through.min(own).min(positions.pinned.unwrap_or(u64::MAX));
     if through >= positions.first_index { through } else { 0 }
-}
-
-/// A decaying average of the size of appended entries.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct EntryBytes {
-    entries: u64,
-    bytes: u64,
-}
-
-impl EntryBytes {
-    /// The number of entries after which the weight of older ones halves.
-    const HALF_LIFE: u64 = 65_536;
-    /// The storage overhead of an entry, in bytes.
-    const OVERHEAD: u64 = 48;
-
-    pub fn record(&mut self, entries: u64, bytes: u64) {
-        self.entries += entries;
-        self.bytes += bytes;
-        if self.entries > 2 * Self::HALF_LIFE {
-            (self.entries, self.bytes) = (self.entries / 2, self.bytes / 2);
-        }
-    }
-
-    pub fn mean(&self) -> u64 {
-        self.bytes.checked_div(self.entries).unwrap_or(0) + Self::OVERHEAD
-    }
 }
 
 #[cfg(test)]
@@ -85,7 +57,7 @@ mod tests {
             applied: 4_900,
             others,
             pinned: None,
-            entry_bytes: 1_000,
+            too_large: 4_000,
         }
     }
 
@@ -119,17 +91,5 @@ mod tests {
         assert_eq!(truncate_through(RETENTION, cut), 0);
         let short = LogPositions { last_index: 80, applied: 80, ..positions(&[80]) };
         assert_eq!(truncate_through(RETENTION, short), 0);
-    }
-
-    #[test]
-    fn the_mean_follows_what_is_appended() {
-        let mut mean = EntryBytes::default();
-        assert_eq!(mean.mean(), 48);
-        mean.record(10, 10_000);
-        assert_eq!(mean.mean(), 1_048);
-        for _ in 0..1_000 {
-            mean.record(1_000, 100_000);
-        }
-        assert_eq!(mean.mean(), 148);
     }
 }

@@ -18,9 +18,10 @@ use super::{
     event::{Answer, Effects, Event, Install, Persist, Quarantine, ReadId},
     latency::Slowness,
     mailbox::Taken,
-    retention::{self, EntryBytes, Retention},
+    retention::{self, Retention},
     steps,
     table::{Answers, Table},
+    transfer::{Fitness, Reason, Yields},
 };
 use crate::{
     api::{Lane, NodeId, NotApplied, ProposalOutcome, ReadError, RoleState, StampError},
@@ -33,12 +34,11 @@ use okno_storage::{
 use raft::eraftpb::Message;
 use std::sync::Arc;
 
-/// The minimum interval between leadership transfers caused by a slow disk or a wrong clock, since the next
-/// leader may be no better.
-const HAND_OVER_EVERY_MS: u64 = 30_000;
-/// The interval doubles up to this limit while a node keeps turning out slower than its followers, because leading may be what
-/// slows it.
-const HAND_OVER_PAUSE_MAX_MS: u64 = 3_600_000;
+/// The minimum interval between leadership transfers caused by a disk, a battery or a wrong clock. The next leader needs time
+/// to report its own state.
+const HAND_OVER_EVERY_MS: u64 = 10_000;
+/// The number of ticks between measurements of the log's size.
+const MEASURE_EVERY_TICKS: u64 = 10;
 /// The number of ticks between attempts to raise the feature level. An attempt is applied within a few ticks
 /// unless it is dropped.
 const LEVEL_EVERY_TICKS: u64 = 10;
@@ -144,11 +144,9 @@ pub struct TurnRunner {
     pub driver: Driver,
     /// The peer information last passed to the driver.
     peer_info: PeerInfo,
-    entry_bytes: EntryBytes,
     ticks: u64,
     handed_over_ms: Option<u64>,
-    /// The time of the last transfer to a faster member, and the pause that follows it.
-    yielded: (u64, u64),
+    yields: Yields,
     /// True if an append in the current turn was slow.
     slow: bool,
 }
@@ -158,10 +156,9 @@ impl TurnRunner {
         Self {
             driver,
             peer_info: PeerInfo::default(),
-            entry_bytes: EntryBytes::default(),
             ticks: 0,
             handed_over_ms: None,
-            yielded: (0, 0),
+            yields: Yields::default(),
             slow: false,
         }
     }
@@ -223,8 +220,6 @@ impl TurnRunner {
                 None => return Ok(None),
             },
             None => {
-                let bytes = persist.entries.iter().map(|e| e.data.len() as u64).sum();
-                self.entry_bytes.record(persist.entries.len() as u64, bytes);
                 self.slow |= shell.append(persist)?;
                 None
             }
@@ -245,9 +240,18 @@ impl TurnRunner {
         events.extend(self.peer_update(shell));
         events.push(Event::Tick);
         if shell.check_clocks().outlier() {
-            events.extend(self.hand_over(now_ms, "this leader's clock is an outlier"));
+            events.extend(self.hand_over(now_ms, Reason::Leaving, &"this leader's clock is an outlier"));
         }
-        events.extend(shell.slowness().and_then(|slowness| self.yield_to_faster(slowness, now_ms)));
+        let fitness = self.driver.standing(self.driver.id).fitness;
+        if fitness != Fitness::Sound {
+            events.extend(self.hand_over(
+                now_ms,
+                Reason::Unfit(fitness),
+                &format_args!("this node is {fitness:?}"),
+            ));
+        }
+        events
+            .extend(shell.slowness().and_then(|slowness| self.hand_over(now_ms, Reason::Slower, &slowness)));
         self.ticks += 1;
         if self.ticks.is_multiple_of(LEVEL_EVERY_TICKS) {
             events.extend(self.raise_level(shell));
@@ -265,26 +269,19 @@ impl TurnRunner {
         })
     }
 
-    /// Returns an event that transfers leadership, if this node leads and has not tried that recently.
-    fn hand_over(&mut self, now_ms: u64, why: &str) -> Option<Event> {
-        let is_recent = |at| now_ms.saturating_sub(at) < HAND_OVER_EVERY_MS;
-        if !self.driver.role().leads() || self.handed_over_ms.is_some_and(is_recent) {
-            return None;
+    /// Returns an event that transfers leadership, if there is a successor and the last attempt is not recent.
+    fn hand_over(&mut self, now_ms: u64, why: Reason, cause: &dyn std::fmt::Display) -> Option<Event> {
+        let is_due = match why {
+            Reason::Slower => self.yields.is_due(now_ms),
+            _ => self.handed_over_ms.is_none_or(|at| now_ms.saturating_sub(at) >= HAND_OVER_EVERY_MS),
+        };
+        let to = self.driver.transfer_target(why).ok().filter(|_| is_due)?;
+        match why {
+            Reason::Slower => self.yields.record(now_ms),
+            _ => self.handed_over_ms = Some(now_ms),
         }
-        self.handed_over_ms = Some(now_ms);
-        tracing::warn!(why, "handing leadership over");
-        Some(Event::Transfer { ticket: 0, to: None })
-    }
-
-    fn yield_to_faster(&mut self, slowness: Slowness, now_ms: u64) -> Option<Event> {
-        let (at_ms, pause_ms) = self.yielded;
-        if !self.driver.role().leads() || now_ms < at_ms + pause_ms {
-            return None;
-        }
-        let doubled_ms = if now_ms < at_ms + 4 * pause_ms { 2 * pause_ms } else { 0 };
-        self.yielded = (now_ms, doubled_ms.clamp(HAND_OVER_EVERY_MS, HAND_OVER_PAUSE_MAX_MS));
-        tracing::warn!(why = %slowness, "handing leadership over");
-        Some(Event::Transfer { ticket: 0, to: Some(slowness.faster) })
+        tracing::warn!(why = %cause, to, "handing leadership over");
+        Some(Event::Transfer { ticket: 0, why })
     }
 
     /// Returns the commit that raises the feature level, if [`steps::auto_level`] calls for one.
@@ -306,14 +303,20 @@ impl TurnRunner {
         let (retention, others) = shell.retention();
         shell.stores(|_, log| {
             let (truncated, _) = log.truncated();
-            let positions = retention::LogPositions {
+            let mut positions = retention::LogPositions {
                 first_index: truncated + 1,
                 last_index: self.driver.last_index(),
                 applied: self.driver.applied(),
                 others: &others,
                 pinned: self.driver.pinned_from(),
-                entry_bytes: self.entry_bytes.mean(),
+                too_large: 0,
             };
+            // The size matters only while somebody holds back more than the tail.
+            let is_held =
+                others.iter().any(|index| *index < positions.applied.saturating_sub(retention.tail));
+            if is_held && self.ticks.is_multiple_of(MEASURE_EVERY_TICKS) {
+                positions.too_large = log.beyond(retention.bytes_max)?;
+            }
             let through = retention::truncate_through(retention, positions);
             // Each truncation leaves a range tombstone in the database, so wait until enough entries can be
             // removed at once.
@@ -336,7 +339,8 @@ impl TurnRunner {
             fx = self.driver.on([found], shell.now_ms());
         }
         if std::mem::take(&mut self.slow)
-            && let Some(event) = self.hand_over(shell.now_ms(), "the disk is slow")
+            && let Some(event) =
+                self.hand_over(shell.now_ms(), Reason::Unfit(Fitness::Slow), &"the disk is slow")
         {
             shell.act(Action::Push(event));
         }
@@ -644,21 +648,9 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_slow_whenever_it_leads_hands_over_less_and_less_often() {
-        let mut one = SingleNode::new();
-        let slowness = Slowness { sync_ms: 400, round_trip_ms: 1, faster: 2, faster_ms: 2 };
-        let seconds = (0..600).chain(9_000..9_040);
-        let at = seconds.filter(|second| one.turns.yield_to_faster(slowness, second * 1_000).is_some());
-        assert_eq!(at.collect::<Vec<_>>(), [0, 30, 90, 210, 450, 9_000, 9_030]);
-    }
-
-    #[test]
-    fn a_slow_disk_hands_leadership_over_now_and_then() {
+    fn a_slow_disk_hands_nothing_over_without_a_successor() {
         let mut one = SingleNode::new();
         one.shell.slow = true;
-        assert_eq!(one.propose(1), ["append 1", "apply", "hand over", "answer"]);
-        assert_eq!(one.propose(2), ["append 1", "apply", "answer"], "the next leader may be no better");
-        one.shell.now_ms += HAND_OVER_EVERY_MS;
-        assert!(one.propose(3).contains(&"hand over".to_owned()));
+        assert_eq!(one.propose(1), ["append 1", "apply", "answer"]);
     }
 }

@@ -139,6 +139,8 @@ pub struct Hub {
     pub founded_here: AtomicBool,
     /// True while this node's disk is full. Entries from a leader are then dropped.
     pub disk_stopped: AtomicBool,
+    /// The free space that is left until the disk refuses new work.
+    pub disk_room: AtomicU64,
     /// The learners that hold all data stored outside the log and so may be promoted, or `None` if there is
     /// no such data.
     pub complete: Mutex<Option<BTreeSet<NodeId>>>,
@@ -213,6 +215,7 @@ impl Hub {
             intake_stopped: AtomicBool::new(false),
             founded_here: AtomicBool::new(false),
             disk_stopped: AtomicBool::new(false),
+            disk_room: AtomicU64::new(u64::MAX),
             complete: Mutex::default(),
             archived: AtomicU64::new(u64::MAX),
             purged: AtomicU64::new(0),
@@ -428,7 +431,13 @@ impl Hub {
         let now_ms = self.now_ms();
         let reachable = self.peers.lock().reachable(now_ms, REPORT_TTL_MS);
         let complete = self.complete.lock().clone();
-        PeerInfo { complete, ..PeerInfo::new(self.reader.level(), reachable, &self.members.lock()) }
+        let alarms = self.own_alarms.lock().clone();
+        let standings = self.peers.lock().standings(&alarms);
+        PeerInfo {
+            complete,
+            standings,
+            ..PeerInfo::new(self.reader.level(), reachable, &self.members.lock())
+        }
     }
 
     /// Returns the log indexes after which entries are still needed: the applied index of each recently seen

@@ -8,6 +8,7 @@ use crate::{
         clock::{ClockCheck, ClockGuard},
         health::Probe,
         latency::{Latency, LatencyReport},
+        transfer::{Fitness, Standing},
     },
     limits::Limits,
     status::{HashPoint, MemberAlarm, MemberAlarms, MemberDigests},
@@ -21,8 +22,9 @@ use std::{
 /// The number of hash chain points in one gossip message. At full load they cover about 1.3 s.
 const GOSSIP_POINTS: usize = 16;
 
-/// A node with one of these alarms would hand leadership on at once, so it does not offer to lead.
-const UNFIT_TO_LEAD: [&str; 5] = ["ON_BATTERY", "BATTERY_LOW", "DISK_FULL", "DISK_STOPPED", "DISK_SLOW"];
+fn fitness(alarms: &[MemberAlarm]) -> Fitness {
+    Fitness::of(alarms.iter().map(|alarm| alarm.kind.as_str()))
+}
 
 pub struct Peers {
     own: NodeId,
@@ -122,9 +124,22 @@ impl Peers {
         found
     }
 
+    /// Returns how well each member could lead. `own` are this node's alarms.
+    pub fn standings(&self, own: &[MemberAlarm]) -> BTreeMap<NodeId, Standing> {
+        let of_other = |(node, (_, alarms)): (&NodeId, &(u64, Arc<[MemberAlarm]>))| {
+            let fitness =
+                if self.quarantined.contains(node) { Fitness::Quarantined } else { fitness(alarms) };
+            let (commit_ms, is_much_faster) = self.latency.of(*node);
+            (*node, Standing { fitness, commit_ms, is_much_faster })
+        };
+        let own = (self.own, Standing { fitness: fitness(own), ..Standing::default() });
+        self.alarms.iter().map(of_other).chain([own]).collect()
+    }
+
     /// Returns the report for this node's next gossip.
     pub fn latency_report(&mut self, alarms: &[MemberAlarm], now_ms: u64) -> LatencyReport {
-        let is_fit = alarms.iter().all(|alarm| !UNFIT_TO_LEAD.contains(&alarm.kind.as_str()));
+        // A node that would hand leadership on at once does not offer to lead.
+        let is_fit = fitness(alarms) == Fitness::Sound;
         self.latency.report(is_fit && self.probe.check(now_ms).is_ok(), now_ms)
     }
 
@@ -202,19 +217,25 @@ mod tests {
                 raft.keep_log_for = set;
                 let others = &peers.positions(36_000_000, crate::limits::ms(raft.absence(is_purging)));
                 truncate_through(
-                    raft.retention(0),
+                    raft.retention(0, u64::MAX),
                     LogPositions {
                         first_index: 1,
                         last_index: 205_000,
                         applied: 205_000,
                         others,
                         pinned: None,
-                        entry_bytes: 4_000,
+                        too_large: 0,
                     },
                 )
             },
         );
         assert_eq!(cuts, [5_000, 195_000, 195_000]);
+        let bytes_max = |room| raft.retention(6 << 30, room).bytes_max;
+        assert_eq!(
+            [u64::MAX, 1 << 30, 0].map(bytes_max),
+            [4 << 30, 1 << 30, 0],
+            "it yields to a filling disk"
+        );
     }
 
     #[test]

@@ -151,7 +151,10 @@ impl Shell for ThreadShell {
     fn retention(&self) -> (Retention, Vec<u64>) {
         let purged = self.hub.purged.load(Acquire);
         let (mut retention, mut positions) = (
-            self.hub.settings.raft.retention(self.hub.snapshots.free_bytes()),
+            self.hub
+                .settings
+                .raft
+                .retention(self.hub.snapshots.free_bytes(), self.hub.disk_room.load(Acquire)),
             self.hub.positions(purged != 0),
         );
         if purged != 0 {

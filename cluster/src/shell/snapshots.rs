@@ -233,6 +233,21 @@ impl Snapshots {
     }
 }
 
+/// Removes what an interrupted transfer has left. Returns false if a snapshot is being received or waits to be installed.
+pub fn discard_incoming(hub: &Arc<Hub>) -> Result<bool, StorageError> {
+    if hub.snapshots.receiving.swap(true, AcqRel) {
+        return Ok(false);
+    }
+    let _busy = Receiving(hub.clone());
+    hub.snapshots.home.iter().try_for_each(|home| empty_incoming(&**home))?;
+    Ok(hub.snapshots.candidates.lock().is_empty())
+}
+
+fn empty_incoming(home: &dyn DatabaseHome) -> Result<(), StorageError> {
+    let mut staging = home.incoming()?;
+    staging.list()?.iter().try_for_each(|name| staging.remove(name))
+}
+
 /// A guard that marks a snapshot transfer as in progress.
 struct Receiving(Arc<Hub>);
 
@@ -262,12 +277,8 @@ impl Receiving {
             return error.to_string();
         };
         let text = format!("{error}: {source}");
-        let remove = |home: &Arc<dyn DatabaseHome>| {
-            let mut staging = home.incoming()?;
-            staging.list()?.iter().try_for_each(|name| staging.remove(name))
-        };
         let is_full = source.kind() == std::io::ErrorKind::StorageFull;
-        if !is_full || self.0.snapshots.home.iter().try_for_each(remove).is_err() {
+        if !is_full || self.0.snapshots.home.iter().try_for_each(|home| empty_incoming(&**home)).is_err() {
             self.0.fatal.exit(EXIT_IO, &format!("receiving a copy: {text}"));
         }
         text

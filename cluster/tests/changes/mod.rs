@@ -4,4 +4,5 @@
 mod random;
 mod scripts;
 mod show;
+mod successor;
 mod world;

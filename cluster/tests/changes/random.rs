@@ -85,7 +85,7 @@ impl Play {
             }
             93 => {
                 let to = self.node();
-                self.world.feed(node, vec![Event::Transfer { ticket: 0, to: Some(to) }]);
+                self.world.feed(node, vec![Event::Transfer { ticket: 0, why: Some(to).into() }]);
             }
             94 => {
                 let other = self.node();

@@ -107,7 +107,7 @@ impl Runner for World {
             "transfer" => {
                 let node = id()?;
                 let to = args.lookup_parse("to")?;
-                self.feed(node, vec![Event::Transfer { ticket: 1, to }]);
+                self.feed(node, vec![Event::Transfer { ticket: 1, why: to.into() }]);
                 self.deliver();
             }
             // keep TAIL: truncates the log to TAIL entries on every tick

@@ -272,7 +272,7 @@ impl World {
     }
 
     /// Builds a node's peer information. It knows every level and hears every member not cut off.
-    fn peer_info(&self, id: NodeId) -> Option<PeerInfo> {
+    pub fn peer_info(&self, id: NodeId) -> Option<PeerInfo> {
         let live = self.live(id)?;
         let table = live.state.members().ok()?;
         let up: BTreeSet<NodeId> =
@@ -625,7 +625,7 @@ impl World {
                 applied: live.driver.applied(),
                 others: &[],
                 pinned: live.driver.pinned_from(),
-                entry_bytes: 100,
+                too_large: 0,
             };
             let through = retention::truncate_through(Retention { tail, bytes_max: u64::MAX }, info);
             live.log.cut(through).expect("it is applied");

@@ -22,12 +22,10 @@ const BACKUP_TIMEOUT: Duration = Duration::from_secs(1_800);
 /// The directories in which a backup keeps the database's files of its moment, with or without an extension.
 const CHECKPOINTS: [&str; 2] = ["checkpoint", "checkpoint-bucket"];
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// The age at which the files of an incoming snapshot count as abandoned.
-const ABANDONED_AFTER: Duration = Duration::from_secs(3_600);
 const RECOVERY_COPY_KEPT: Duration = Duration::from_secs(24 * 3_600);
 
-/// Returns the refusal of a purge that leaves erased data. A client must not retry it at once, because each attempt
-/// rewrites the database.
+/// Returns the refusal of a purge that leaves erased data. A client must not retry it at once, because its
+/// cause takes time to pass.
 pub(crate) fn unfinished(russian: &str, english: &str) -> Failure {
     Failure::refused(
         RefusalClass::FailedPrecondition,
@@ -90,28 +88,31 @@ impl NodeBackend {
                 break;
             }
         }
-        let truncated = self.truncate_log().await;
-        let (sender, purged) = tokio::sync::oneshot::channel();
-        let (reader, data_dir) = (self.cluster.state(), self.files.data_dir().to_owned());
-        let started = self.started_at;
-        // A task of the runtime would keep a stopping node alive until the compaction ends.
-        let work = move || {
-            let copies = remove_copies(&data_dir, kept, started)
-                .map_err(|source| StorageError::Io { path: data_dir, source });
-            drop(sender.send(reader.purge().and(copies)));
+        // The compaction is the dear step, so everything that can refuse comes before it.
+        self.truncate_log().await?;
+        self.wait_for_backup().await?;
+        let (cluster, data_dir, started) =
+            (self.cluster.clone(), self.files.data_dir().to_owned(), self.started_at);
+        let remove = move || {
+            remove_copies(&data_dir, kept, started)
+                .map_err(|source| StorageError::Io { path: data_dir, source })?;
+            cluster.discard_incoming_snapshot()
         };
-        std::thread::Builder::new()
-            .name("purge".to_owned())
-            .spawn(work)
-            .map_err(|error| disk_failed(&error))?;
-        purged.await.map_err(|error| disk_failed(&error))?.map_err(|error| disk_failed(&error))?;
+        if !on_own_thread(remove).await? {
+            return Err(unfinished(
+                "узел получает снимок базы, в котором могут быть уничтоженные данные; повторите после него",
+                "the node is receiving a snapshot, which may hold erased data; try again after it",
+            ));
+        }
         if sweep_now(self).await? > 0 {
             return Err(unfinished(
                 "уничтоженный файл недавно получен снова и может быть нужен идущей загрузке; повторите через час",
                 "an erased file has lately arrived again, and a running upload may need it; try again in an hour",
             ));
         }
-        truncated?;
+        let reader = self.cluster.state();
+        on_own_thread(move || reader.purge()).await?;
+        // A backup may have begun meanwhile.
         self.wait_for_backup().await?;
         tracing::info!(took = ?began.elapsed(), "the remains of erased records were purged");
         Ok(())
@@ -162,24 +163,28 @@ impl NodeBackend {
     }
 }
 
+/// Runs work on the disk. A task of the runtime would keep a stopping node alive until a compaction ends.
+async fn on_own_thread<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
+) -> Result<T, Failure> {
+    let (sender, done) = tokio::sync::oneshot::channel();
+    let thread = std::thread::Builder::new().name("purge".to_owned());
+    thread.spawn(move || drop(sender.send(work()))).map_err(|error| disk_failed(&error))?;
+    done.await.map_err(|error| disk_failed(&error))?.map_err(|error| disk_failed(&error))
+}
+
 /// Returns true if the process that `started` has a backup's checkpoint in the data directory.
 fn is_backing_up(data_dir: &Path, started: SystemTime) -> bool {
     let made = |name: &&str| fs::metadata(data_dir.join(name)).and_then(|found| found.modified()).ok();
     CHECKPOINTS.iter().filter_map(made).any(|made| made >= started)
 }
 
-/// Removes the databases that a forced recovery set aside, the files of an abandoned snapshot transfer, and the
+/// Removes the databases that a forced recovery set aside and the
 /// checkpoint of a backup that was interrupted before this process `started`.
 fn remove_copies(data_dir: &Path, kept: Duration, started: SystemTime) -> io::Result<()> {
-    let is_old = |entry: fs::DirEntry| -> io::Result<bool> {
-        Ok(entry.metadata()?.modified()?.elapsed().is_ok_and(|age| age > ABANDONED_AFTER))
-    };
     for entry in fs::read_dir(data_dir)? {
         let (name, path) = entry.map(|entry| (entry.file_name(), entry.path()))?;
-        let remove = if name == "incoming" {
-            let mut files = fs::read_dir(&path)?.peekable();
-            files.peek().is_some() && files.all(|file| file.and_then(is_old).unwrap_or(false))
-        } else if CHECKPOINTS.iter().any(|own| path.file_stem().is_some_and(|stem| stem == *own)) {
+        let remove = if CHECKPOINTS.iter().any(|own| path.file_stem().is_some_and(|stem| stem == *own)) {
             // A running backup may remove its checkpoint at any moment.
             fs::metadata(&path).and_then(|found| found.modified()).is_ok_and(|made| made < started)
         } else {

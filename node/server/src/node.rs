@@ -232,7 +232,8 @@ async fn serve(mut settings: Settings, logs: Arc<Logs>, peer_threads: Handle) ->
         okno_infra::security_log::archive_apart(&settings.node.data_dir, &record.cluster.to_string())?;
     }
     let security = SecurityLog::open(&settings.node.data_dir, settings.node.id, &settings.security)?;
-    let connector = Arc::new(wiring::Connector(PeerDialer::new(sides.peers.clone())));
+    let dialer = PeerDialer::new(sides.peers.clone(), okno_cluster::limits::Limits::of(&settings.raft));
+    let connector = Arc::new(wiring::Connector(dialer.clone()));
     let time = Arc::new(TimeGuard::open(&settings.node.data_dir));
     // The cluster spawns its links on the runtime that starts it.
     let started = peer_threads.spawn({
@@ -265,7 +266,7 @@ async fn serve(mut settings: Settings, logs: Arc<Logs>, peer_threads: Handle) ->
         settings.files.clone(),
         settings.node.data_dir.clone(),
         crate::settings::key_path(&settings),
-        PeerDialer::new(sides.peers.clone()),
+        dialer.clone(),
         alarms.clone(),
         intake.clone(),
     );
@@ -274,7 +275,6 @@ async fn serve(mut settings: Settings, logs: Arc<Logs>, peer_threads: Handle) ->
         files.open();
     }
     let trail = Trail::new(&settings.node.data_dir, settings.node.id, &settings.security, security.clone());
-    let dialer = PeerDialer::new(sides.peers.clone());
     let trail = ClusterTrail::new(
         trail,
         cluster.clone(),
@@ -475,6 +475,7 @@ impl Node {
             self.tasks.spawn(supplies.run(self.power_parts()));
         }
         self.tasks.spawn(power_notes::run(power_notes::PowerNotesTask {
+            alarms: self.alarms.clone(),
             cluster: self.cluster.clone(),
             query: backend.query.clone(),
             own: self.runtime.lock().as_ref().expect("taken only when the node stops").system_client(),

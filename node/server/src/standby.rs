@@ -201,6 +201,7 @@ pub async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
     let (measured, checked) = (standby.clone(), standby.clone());
     sources.add("standby", Box::new(move || metrics(&measured)));
     ready.add("phase", Box::new(move || Err(status_line(&checked))));
+    tokio::spawn(alarms.clone().watch_duties());
     tokio::spawn(encryption::run(settings.clone(), alarms.clone(), CancellationToken::new()));
     let ops = Ops {
         client_addresses: Default::default(),

@@ -1,5 +1,5 @@
 //! The disk space policy: classifies free space into a [`Level`], and derives from all members' levels how
-//! much work a leader admits and when it transfers leadership. The module is pure; a background task of the
+//! much work a leader admits. The module is pure; a background task of the
 //! node reads the file system and acts on the results.
 //!
 //! Levels have hysteresis. A level starts when free space falls below its threshold, and ends only when free
@@ -163,29 +163,6 @@ pub fn cluster_level(own: Level, voters: &[Level]) -> Level {
     own.max(of_others.unwrap_or(Level::Fine))
 }
 
-/// Returns the member to which a leader should transfer leadership because of its disk, or `None` if it
-/// should stay. `others` are the members that can take over and whose disks are not slow.
-///
-/// If the leader's disk is slow or refuses new work, the successor must accept new work. If it refuses all
-/// writes, any member at a better level will do.
-pub fn successor(own: Level, slow: bool, others: &[(u64, Level)]) -> Option<u64> {
-    if own == Level::Stop {
-        return better(own, others);
-    }
-    // A slow disk is still better than one that refuses new work.
-    let open: Vec<_> = others.iter().copied().filter(|(_, level)| *level < Level::StopNew).collect();
-    if slow || own == Level::StopNew { better(Level::StopNew, &open) } else { None }
-}
-
-/// Returns the member at the best level, if that is better than `own`. Ties go to the lowest node id.
-fn better(own: Level, others: &[(u64, Level)]) -> Option<u64> {
-    others
-        .iter()
-        .filter(|(_, level)| *level < own)
-        .min_by_key(|(node, level)| (*level, *node))
-        .map(|(node, _)| *node)
-}
-
 /// Detects a slow disk from the duration of log appends, with hysteresis. The disk is slow as soon as one
 /// append takes too long, and fast again after [`FAST_AFTER_CHECKS`] checks without a slow append.
 #[derive(Debug, Clone, Default)]
@@ -273,21 +250,6 @@ mod tests {
         check(Fine, &[Fine, Fine, Fine, Stop, Stop], Fine);
         check(Fine, &[Fine, Fine, Low, StopNew, Stop], Fine);
         check(Fine, &[Fine, Fine, Stop, StopNew, Stop], StopNew);
-    }
-
-    #[test]
-    fn leadership_moves_only_to_a_node_with_more_free_space() {
-        use Level::{Fine, Low, Stop, StopNew};
-        assert_eq!(successor(Stop, false, &[(2, StopNew), (3, Low)]), Some(3));
-        assert_eq!(successor(Stop, false, &[(3, Fine), (2, Fine)]), Some(2));
-        assert_eq!(successor(Stop, false, &[(2, StopNew), (3, Stop)]), Some(2));
-        assert_eq!(successor(Stop, true, &[(2, Stop), (3, Stop)]), None);
-        assert_eq!(successor(Stop, false, &[]), None);
-        assert_eq!(successor(StopNew, false, &[(2, StopNew), (3, Low)]), Some(3));
-        assert_eq!(successor(StopNew, true, &[(2, StopNew), (3, Stop)]), None);
-        assert_eq!(successor(Low, false, &[(2, Fine), (3, Fine)]), None);
-        assert_eq!(successor(Fine, true, &[(2, StopNew), (3, Low)]), Some(3));
-        assert_eq!(successor(Fine, true, &[(2, StopNew)]), None);
     }
 
     #[test]

@@ -5,7 +5,7 @@
 //! changes, so a frame with a newer schema is reported as [`StorageError::Newer`], never skipped or mistaken
 //! for corruption.
 //!
-//! This crate's own payloads use bincode 1.3.3 with variable-length integers, a size limit and no trailing
+//! This crate's own payloads use bincode 1.3.3 with variable-length integers and no trailing
 //! bytes. No other module uses `bincode`, so that it can be replaced.
 
 use crate::{
@@ -48,8 +48,8 @@ pub(crate) mod kind {
     pub const MANIFEST: u16 = 0xFF12;
 }
 
-/// The maximum payload size, which leaves ample room for a log entry with a commit. It limits the decoder's
-/// allocation if a length field is corrupt.
+/// The maximum payload size, which leaves ample room for a log entry with a commit. The encoder checks
+/// it. bincode ignores it when it decodes a slice, so there only the frame's checksum guards against a corrupt length.
 const PAYLOAD_BYTES_MAX: u64 = 4 * COMMIT_BYTES_MAX as u64;
 
 fn options() -> impl Options {

@@ -115,6 +115,15 @@ pub trait Engine: Read + 'static {
     fn view(&self) -> Arc<dyn Read>;
     /// Returns the engine's metrics as (name, value).
     fn stats(&self) -> Vec<(&'static str, u64)>;
+    /// Returns the space that the keys in `[from, to)` take. It may be an estimate that lacks the latest writes.
+    fn bytes(&self, cf: Cf, from: &[u8], to: &[u8]) -> Result<u64, StorageError> {
+        let mut bytes = 0;
+        self.scan(cf, from, to, &mut |key, value| {
+            bytes += (key.len() + value.len()) as u64;
+            std::ops::ControlFlow::Continue(())
+        })?;
+        Ok(bytes)
+    }
     /// Removes from the engine's files every key and value that was deleted or replaced before the call. It may
     /// rewrite the whole store, so keep it off the raft and apply threads. An engine without files does nothing.
     fn purge(&self) -> Result<(), StorageError> {

@@ -205,6 +205,36 @@ impl LogStore {
         Ok(through_now)
     }
 
+    /// Returns the index through which the log must be cut to take at most `bytes_max`, or 0 if it does already.
+    pub fn beyond(&self, bytes_max: u64) -> Result<u64, StorageError> {
+        // The cache knows the newest entries, which the engine's estimate may lack.
+        let (truncated, cached_from, left) = {
+            let inner = self.0.inner.lock();
+            let Some(left) = bytes_max.checked_sub(inner.cached_bytes as u64) else {
+                let mut bytes = 0;
+                let over = inner.cache.iter().rev().find(|entry| {
+                    bytes += cost(entry) as u64;
+                    bytes > bytes_max
+                });
+                return Ok(over.map_or(0, |entry| entry.index));
+            };
+            (inner.truncated.0, inner.cache.front().map_or(inner.last + 1, |entry| entry.index), left)
+        };
+        let fits_after = |index: u64| {
+            let bytes = self.0.engine.bytes(Cf::Log, &keys::log(index + 1), &keys::log(cached_from));
+            bytes.map(|bytes| bytes <= left)
+        };
+        if truncated + 1 >= cached_from || fits_after(truncated)? {
+            return Ok(0);
+        }
+        let (mut too_early, mut enough) = (truncated, cached_from - 1);
+        while too_early + 1 < enough {
+            let middle = too_early.midpoint(enough);
+            *(if fits_after(middle)? { &mut enough } else { &mut too_early }) = middle;
+        }
+        Ok(enough)
+    }
+
     /// Returns the index of the first retained entry. A new log has first index 1 and last index 0.
     pub fn first_index(&self) -> u64 {
         self.0.inner.lock().truncated.0 + 1

@@ -498,6 +498,11 @@ impl Read for RocksEngine {
 }
 
 impl Engine for RocksEngine {
+    fn bytes(&self, cf: Cf, from: &[u8], to: &[u8]) -> Result<u64, StorageError> {
+        let range = [rocksdb::Range::new(from, to)];
+        Ok(self.0.db.get_approximate_sizes_cf(self.0.family(cf), &range).into_iter().sum())
+    }
+
     fn write(&self, batch: Batch, sync: Sync) -> Result<(), StorageError> {
         let families = Cf::ALL.map(|cf| self.0.family(cf));
         let mut out = WriteBatch::with_capacity_bytes(batch.bytes + 16 * batch.ops.len() + 64);

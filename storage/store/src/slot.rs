@@ -58,6 +58,9 @@ impl Engine for EngineSlot {
     fn stats(&self) -> Vec<(&'static str, u64)> {
         self.current().stats()
     }
+    fn bytes(&self, cf: Cf, from: &[u8], to: &[u8]) -> Result<u64, StorageError> {
+        self.current().bytes(cf, from, to)
+    }
     fn purge(&self) -> Result<(), StorageError> {
         self.current().purge()
     }

@@ -102,6 +102,19 @@ fn damage_behind_the_tail_is_found_by_verify_and_by_reading() {
 }
 
 #[test]
+fn the_size_limit_follows_the_real_entries_after_a_restart() {
+    let engine = MemoryEngine::new();
+    let log = open(&engine);
+    log.persist(entries(1, 1_000, 1, 100), None, true).unwrap();
+    log.persist(entries(1_001, 100, 1, 200_000), None, true).unwrap();
+    let log = open(&engine);
+    // The mean of the newest entries would allow only 105 of them.
+    assert_eq!(log.beyond(21_000_000).unwrap(), 0);
+    assert!((1..1_000).contains(&log.beyond(20_100_000).unwrap()));
+    assert_eq!([19_900_000, 500_000, 0].map(|bytes| log.beyond(bytes).unwrap()), [1_001, 1_098, 1_100]);
+}
+
+#[test]
 fn evicted_entries_are_read_from_the_engine() {
     let engine = MemoryEngine::new();
     let log = open(&engine);

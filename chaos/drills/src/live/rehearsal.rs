@@ -113,9 +113,7 @@ impl Rehearsal {
                 format!("Отставание не измерено: {}.", why.ru),
                 format!("The lag was not measured: {}.", why.en),
             )),
-            _ => {
-                _ = console.during("measuring the archive's lag", 1, tokio::time::sleep(options.hold)).await
-            }
+            _ => _ = console.during("measuring the archive's lag", 1, tokio::time::sleep(options.hold)).await,
         }
         let mut findings = run.findings(promises, true, &[None]).await;
         run.step_ended(step);

@@ -64,7 +64,8 @@ impl Shell for RaftShell<'_> {
 
     fn peer_info(&self) -> PeerInfo {
         let heard = self.live.peers.reachable(self.now_ms(), REPORT_TTL_MS);
-        PeerInfo::new(self.live.reader.level(), heard, &self.live.members)
+        let standings = self.live.peers.standings(&[]);
+        PeerInfo { standings, ..PeerInfo::new(self.live.reader.level(), heard, &self.live.members) }
     }
 
     fn slowness(&self) -> Option<Slowness> {
@@ -492,7 +493,7 @@ impl Process {
 
     /// Requests a leadership transfer.
     pub fn transfer(&mut self, w: &mut Core, to: Option<u64>) {
-        self.push(w, Event::Transfer { ticket: 0, to });
+        self.push(w, Event::Transfer { ticket: 0, why: to.into() });
     }
 }
 

@@ -157,6 +157,8 @@ pub struct Driver {
     pub(super) proposals: Proposals,
     pub(super) reads: Reads,
     pub(super) transfer: Option<Transfer>,
+    /// When a transfer to each member last failed.
+    pub(super) failed_transfers: std::collections::BTreeMap<NodeId, u64>,
 }
 
 /// The maximum delay before the synced watermark is recorded in `identity`. It avoids writing that file on
@@ -233,6 +235,7 @@ impl Driver {
             proposals: Proposals::default(),
             reads: Reads::new(start.id, start.boot),
             transfer: None,
+            failed_transfers: Default::default(),
         };
         driver.set_election_timeout();
         Ok(driver)
@@ -307,7 +310,7 @@ impl Driver {
             }
             Event::SnapshotNotNeeded { from, message } => self.on_snapshot_not_needed(from, *message, fx),
             Event::Installed { table } => self.table = table,
-            Event::Transfer { ticket, to } => self.begin_transfer(ticket, to, fx),
+            Event::Transfer { ticket, why } => self.begin_transfer(ticket, why, fx),
             Event::Found { term, data } => {
                 let wanted = self.leading.is_some_and(|(t, _)| t == term) && !self.founded;
                 if wanted && self.append(vec![Entry { data: data.into(), ..Entry::default() }]).is_err() {

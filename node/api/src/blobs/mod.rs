@@ -18,6 +18,7 @@ mod locks;
 pub(crate) mod members;
 mod office;
 mod peers;
+mod probe;
 mod read;
 mod repair;
 mod sweep;
@@ -26,7 +27,7 @@ mod virus_check;
 mod watermark;
 
 pub(crate) use cold::purge_bucket;
-pub(crate) use sweep::sweep as sweep_now;
+pub(crate) use sweep::sweep_now;
 
 use crate::{failure::Failure, node_backend::NodeBackend};
 pub use cold::{Backups, Retained};
@@ -296,13 +297,17 @@ impl BlobStore {
         self.threads.handle.spawn(work).await.map_err(|_| task_aborted())?
     }
 
-    /// Fails if the disk is too full. `new` work is rejected at `DISK_FULL`, and work already begun only at
+    /// Fails if the disk takes no files or is too full. `new` work is rejected at `DISK_FULL`, and work already begun only at
     /// `DISK_STOPPED`.
     pub fn check_space(&self, new: bool) -> Result<(), Failure> {
-        if self.alarms.is_active(kinds::DISK_STOPPED) || (new && self.alarms.is_active(kinds::DISK_FULL)) {
+        if self.is_disk_full(new) {
             return Err(intake_closed(Cause::DiskFull));
         }
-        Ok(())
+        self.check_writable()
+    }
+
+    fn is_disk_full(&self, new: bool) -> bool {
+        self.alarms.is_active(kinds::DISK_STOPPED) || (new && self.alarms.is_active(kinds::DISK_FULL))
     }
 
     pub fn data_dir(&self) -> &std::path::Path {
@@ -346,11 +351,7 @@ impl BlobStore {
         let (counted, (broken, broken_ids)) = (self.missing.counts(), self.cold.broken());
         okno_proto::v1::GetFilesStatusResponse {
             served_by,
-            closed: if self.store.get().is_some() {
-                String::new()
-            } else {
-                self.closed_reason.lock().clone()
-            },
+            closed: self.closed().unwrap_or_default(),
             files: counted.files,
             bytes: counted.bytes,
             lacking: counted.lacking,
@@ -383,21 +384,9 @@ pub async fn run(
     let (blobs, stop) = (backend.files.clone(), backend.stop.clone());
     let node = backend.clone();
     let own = async move {
-        loop {
-            let blobs = backend.files.clone();
-            if backend.files.blocking(move || blobs.open()).await == Ok(true) {
-                break;
-            }
-            // Below this feature level there are no files, so the key is not needed.
-            let needed = backend.platform.level() >= okno_domain::level::DOCUMENTS;
-            backend
-                .files
-                .alarms
-                .set(kinds::FILES_CLOSED, needed.then(|| backend.files.closed_reason.lock().clone()));
-            tokio::time::sleep(Duration::from_secs(2)).await;
-        }
-        backend.files.alarms.clear(kinds::FILES_CLOSED);
-        tokio::join!(repair::run(&backend), sweep::run(&backend), cold::run(&backend, backups, phase));
+        probe::open(&backend).await;
+        let cold = cold::run(&backend, backups, phase);
+        tokio::join!(probe::run(&backend.files), repair::run(&backend), sweep::run(&backend), cold);
     };
     let work = async move { tokio::join!(own, members::poll_learners(&node), node.files.watch_scanner()) };
     if blobs.threads.handle.spawn(stop.run_until_cancelled_owned(work)).await.is_err() {

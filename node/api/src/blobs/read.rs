@@ -108,6 +108,8 @@ impl Backend {
                 return Ok(());
             }
             let Some(cold) = cold else {
+                // A damaged replica is queued already, and is no miss.
+                backend.files.found_absent(id, backend.query.applied().0);
                 return Ok(peers::fetch(&backend, &guard, id, size, &holders).await?);
             };
             let Err(failure) = backend.files.fetch_cold(cold.clone()).await else { return Ok(()) };

@@ -1,6 +1,7 @@
 //! Replica repair, which ensures that every member eventually has every file that is not in the bucket. A node follows the commits of
-//! files and fetches those it lacks. At startup, after missing commits and once a day, it checks the newer files and
-//! a sample (`super::watermark`). If one is absent, after each scrub, and before a change of members, it compares its disk with the whole state.
+//! files and fetches those it lacks. At startup, after missing commits and after any file was found absent, it checks the
+//! newer files and a sample (`super::watermark`), and then compares its disk with the whole state. That also follows each scrub,
+//! and happens once a day. It goes page by page, and slowly unless something is absent or a change of members waits for it.
 
 use super::{
     BlobStore, DAY,
@@ -33,6 +34,11 @@ const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// An alarm is raised when a file has been missing for this long.
 const MISSING_ALARM_AFTER: Duration = Duration::from_secs(600);
+/// A comparison that is not urgent rests this many times as long as it works.
+const PAUSE_FACTOR: u32 = 4;
+/// One step may fetch a file of a gigabyte.
+const FETCHING: Duty = Duty { within: Duration::from_hours(1), ..Duty::new("file fetching") };
+const COMPARISON: Duty = Duty { name: "file comparison", ..FETCHING };
 pub(super) const LOST_IDS_MAX: usize = 20;
 
 /// A file that must be checked, and fetched if necessary.
@@ -54,15 +60,17 @@ struct RepairState {
     /// The log index up to which commits have been checked for new files. Any that were missed are counted in
     /// `gaps`.
     followed: u64,
-    /// The number of events that required a full comparison. `compared` is its value when the last completed
-    /// comparison began.
+    /// The number of events that required a full comparison.
     gaps: u64,
+    /// The value of `gaps` when the last completed sample or full comparison began, and (`compared`) the last full one.
+    sampled: Option<u64>,
     compared: Option<u64>,
-    /// True if the next comparison must read every file.
-    thorough: bool,
-    /// True while a comparison of every file is due or runs, and (`is_proven`) if the last one read every file.
-    is_proof_asked: bool,
-    is_proven: bool,
+    /// True if somebody waits for the full comparison.
+    is_urgent: bool,
+    /// True if a miss has counted as a gap since the last comparison began.
+    has_missed: bool,
+    /// Files that were found absent before the commits up to the given index were followed, so they may just be new.
+    misses: BTreeMap<Id, u64>,
     /// The number of files that the last comparison could neither fetch nor track, and how many of those are
     /// lost.
     untracked: (u64, u64),
@@ -88,6 +96,7 @@ pub struct FileCounts {
     pub damaged: u64,
     pub lost: u64,
     pub lost_ids: Vec<Id>,
+    /// True if every file was looked for since the start and the last miss.
     pub compared: bool,
     /// Every file committed up to this log index is either on this node or lost.
     pub complete_up_to: u64,
@@ -102,6 +111,7 @@ impl MissingFiles {
         if state.wanted.len() >= WANTED_MAX && !state.wanted.contains_key(&id) {
             return false;
         }
+        state.misses.remove(&id);
         let new = RepairItem {
             index,
             since: now,
@@ -122,29 +132,51 @@ impl MissingFiles {
         self.compare.notify_one();
     }
 
+    /// Records that a file of the state at the log index `applied` is not on the disk. Unless it is only new, others may be
+    /// gone too.
+    fn miss(&self, id: Id, applied: u64) {
+        let mut state = self.state.lock();
+        if !state.wanted.contains_key(&id) && state.misses.len() < PAGE {
+            state.misses.insert(id, applied);
+        }
+        drop(state);
+        self.follow_to(0);
+    }
+
+    /// Records that the commits up to `index` have been checked for new files.
+    fn follow_to(&self, index: u64) {
+        let mut state = self.state.lock();
+        state.followed = state.followed.max(index);
+        let (followed, before) = (state.followed, state.misses.len());
+        state.misses.retain(|_, applied| *applied > followed);
+        // A comparison that is under way may have passed the others, so one more must follow. One is enough.
+        if state.misses.len() < before && !std::mem::replace(&mut state.has_missed, true) {
+            state.is_urgent = true;
+            drop(state);
+            self.gap();
+        }
+    }
+
     pub fn needs_repair(&self, id: &Id) -> bool {
         self.state.lock().wanted.get(id).is_some_and(|want| want.damaged)
     }
 
     pub fn compare_soon(&self) {
-        self.state.lock().thorough = true;
         self.compare.notify_one();
     }
 
-    /// Returns true if the last comparison read every file. Otherwise it begins one that does.
+    /// Returns true if every file was looked for. Otherwise it hurries the comparison that is due.
     pub fn prove(&self) -> bool {
         let mut state = self.state.lock();
-        if !state.is_proven && !std::mem::replace(&mut state.is_proof_asked, true) {
-            state.thorough = true;
-            self.compare.notify_one();
-        }
-        state.is_proven
+        let is_proven = state.compared == Some(state.gaps);
+        state.is_urgent |= !is_proven;
+        is_proven
     }
 
     pub fn counts(&self) -> FileCounts {
         let state = self.state.lock();
         let lost = || state.wanted.iter().filter(|(_, want)| want.lost).map(|(id, _)| *id);
-        let compared = state.compared == Some(state.gaps);
+        let (sampled, compared) = (state.sampled == Some(state.gaps), state.compared == Some(state.gaps));
         let open = state.wanted.values().filter(|want| !want.lost).map(|want| want.index.saturating_sub(1));
         FileCounts {
             files: state.known.0,
@@ -154,7 +186,7 @@ impl MissingFiles {
             lost: lost().count() as u64 + state.untracked.1,
             lost_ids: lost().take(LOST_IDS_MAX).collect(),
             compared,
-            complete_up_to: match compared && state.untracked.0 == state.untracked.1 {
+            complete_up_to: match sampled && state.untracked.0 == state.untracked.1 {
                 true => open.fold(state.followed, u64::min),
                 false => 0,
             },
@@ -172,6 +204,11 @@ impl BlobStore {
         }
         // If the queue is full, the next read detects the damage again.
         self.missing.want(id, 0, true, false);
+    }
+
+    /// Records that a file which the state names at the log index `applied`, and which is not in the bucket, is absent.
+    pub fn found_absent(&self, id: Id, applied: u64) {
+        self.missing.miss(id, applied);
     }
 
     /// Returns whether the local replica was found damaged and has not been replaced since.
@@ -215,8 +252,7 @@ async fn follow(backend: &NodeBackend) {
         let announced = backend.query.announced();
         let Ok(received) = tokio::time::timeout(FOLLOW_INTERVAL, slices.recv()).await else {
             // Only cases have changed up to that index.
-            let mut state = lacking.state.lock();
-            state.followed = state.followed.max(announced);
+            lacking.follow_to(announced);
             continue;
         };
         let slice = match received {
@@ -238,8 +274,7 @@ async fn follow(backend: &NodeBackend) {
         if missed {
             lacking.gap();
         }
-        let mut state = lacking.state.lock();
-        state.followed = state.followed.max(slice.last);
+        lacking.follow_to(slice.last);
     }
 }
 
@@ -270,6 +305,7 @@ async fn ensure_local(backend: &Arc<NodeBackend>, id: Id, damaged: bool) -> Resu
 async fn fetch_wanted(backend: &Arc<NodeBackend>) {
     let lacking = &backend.files.missing;
     loop {
+        backend.alarms.progress(FETCHING);
         let mut due: Vec<(Instant, Id, bool)> = {
             let (state, now) = (lacking.state.lock(), Instant::now());
             let due = state.wanted.iter().filter(|(_, want)| want.due <= now);
@@ -280,6 +316,7 @@ async fn fetch_wanted(backend: &Arc<NodeBackend>) {
         let idle = due.is_empty();
         let tried = stream::iter(due).for_each_concurrent(FETCHES_MAX, |(_, id, damaged)| async move {
             let outcome = ensure_local(backend, id, damaged).await;
+            backend.alarms.progress(FETCHING);
             let mut state = lacking.state.lock();
             let Some(want) = state.wanted.get_mut(&id) else { return };
             match outcome {
@@ -315,26 +352,28 @@ async fn compare(backend: &Arc<NodeBackend>) {
     let lacking = &backend.files.missing;
     let mut pause = DAY;
     loop {
+        backend.alarms.rest(COMPARISON, pause);
         _ = tokio::time::timeout(pause, lacking.compare.notified()).await;
+        lacking.state.lock().has_missed = false;
         let (gaps, began) = (lacking.state.lock().gaps, Instant::now());
-        let is_thorough = std::mem::take(&mut lacking.state.lock().thorough);
-        let quick = if is_thorough { None } else { super::watermark::check(backend).await };
-        let quick = quick
-            .filter(|(_, newer)| newer.iter().all(|(id, index)| lacking.want(*id, *index, false, false)));
-        let compared = match quick {
-            Some((known, _)) => Ok((known, (0, 0))),
-            None => {
-                lacking.state.lock().is_proof_asked = true;
-                compare_all(backend).await
+        let is_sampled = lacking.state.lock().sampled == Some(gaps);
+        if !is_sampled {
+            let sample = super::watermark::check(backend).await;
+            let sample = sample
+                .filter(|(_, newer)| newer.iter().all(|(id, index)| lacking.want(*id, *index, false, false)));
+            let mut state = lacking.state.lock();
+            match sample {
+                Some((known, _)) => (state.sampled, state.known) = (Some(gaps), known),
+                None => state.is_urgent = true,
             }
-        };
-        lacking.state.lock().thorough |= !matches!(compared, Ok((_, (0, 0))));
-        backend.alarms.report(Duty::new("file comparison"), &compared);
+        }
+        let compared = compare_all(backend).await;
+        backend.alarms.report(COMPARISON, &compared);
         pause = match compared {
             Ok((known, untracked)) => {
                 let mut state = lacking.state.lock();
-                (state.compared, state.known, state.untracked) = (Some(gaps), known, untracked);
-                (state.is_proven, state.is_proof_asked) = (quick.is_none(), state.thorough);
+                (state.sampled, state.compared) = (Some(gaps), Some(gaps));
+                (state.known, state.untracked, state.is_urgent) = (known, untracked, false);
                 if untracked.0 > 0 { PAUSE_MAX.max(began.elapsed()) } else { DAY }
             }
             Err(_) => PAUSE_MAX,
@@ -347,7 +386,7 @@ async fn compare(backend: &Arc<NodeBackend>) {
 async fn compare_all(backend: &Arc<NodeBackend>) -> Result<((u64, u64), (u64, u64)), Failure> {
     let (mut known, mut untracked, mut after) = ((0, 0), (0, 0), None);
     loop {
-        let (reading, files) = (backend.clone(), backend.files.store()?.clone());
+        let (reading, files, began) = (backend.clone(), backend.files.store()?.clone(), Instant::now());
         let page = backend.files.blocking(move || {
             let state = reading.query.snapshot().map_err(|error| reading.storage_failure(error))?;
             let (page, last) =
@@ -362,11 +401,18 @@ async fn compare_all(backend: &Arc<NodeBackend>) -> Result<((u64, u64), (u64, u6
             Ok::<_, Failure>((page, absent, last))
         });
         let (page, absent, last) = page.await??;
+        let is_urgent = {
+            let mut state = backend.files.missing.state.lock();
+            state.is_urgent |= !absent.is_empty();
+            state.is_urgent
+        };
+        let pause = if is_urgent || last.is_none() { Duration::ZERO } else { began.elapsed() * PAUSE_FACTOR };
         known = page.iter().fold(known, |(files, bytes), (_, size)| (files + 1, bytes + size));
         let tries =
             stream::iter(absent).map(|id| async move { (id, ensure_local(backend, id, false).await) });
         let mut tries = tries.buffer_unordered(FETCHES_MAX);
         while let Some((id, outcome)) = tries.next().await {
+            backend.alarms.progress(COMPARISON);
             let Err(why) = outcome else { continue };
             let lost = matches!(why, FetchError::Lost);
             // Leave half of the queue for files that are committed in the meantime.
@@ -380,12 +426,28 @@ async fn compare_all(backend: &Arc<NodeBackend>) -> Result<((u64, u64), (u64, u6
             return Ok((known, untracked));
         }
         after = last;
+        backend.alarms.sleep(COMPARISON, pause).await;
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_miss_withdraws_the_comparison_unless_the_file_is_only_new() {
+        let missing = MissingFiles::default();
+        missing.state.lock().sampled = Some(0);
+        assert!(!missing.counts().compared && !missing.prove(), "a sample is no comparison");
+        missing.state.lock().compared = Some(0);
+        missing.miss([1; 32], 7);
+        missing.want([1; 32], 7, false, false);
+        missing.follow_to(7);
+        missing.miss([2; 32], 8);
+        assert!(missing.counts().compared);
+        missing.follow_to(8);
+        assert!(!missing.counts().compared);
+    }
 
     #[test]
     fn damage_is_counted_once_and_together_with_its_repair() {

@@ -26,6 +26,8 @@ const CHECKPOINT_EVERY: Duration = Duration::from_secs(60);
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 /// The difference between this node's clock and replicated time that is allowed for.
 const CLOCK_SLACK: Duration = Duration::from_secs(1);
+const REMOVAL: Duty = Duty::new("file removal");
+const SCRUB: Duty = Duty::new("file scrub");
 
 pub async fn run(backend: &Arc<NodeBackend>) {
     let settings = &backend.files.settings;
@@ -33,24 +35,29 @@ pub async fn run(backend: &Arc<NodeBackend>) {
         let interval = SWEEP_EVERY.min(settings.orphans_kept.min(settings.unfinished_kept) / 4);
         let mut pause = interval;
         loop {
-            tokio::time::sleep(pause).await;
-            let swept = sweep(backend).await;
-            backend.alarms.report(Duty::new("file removal"), &swept);
+            backend.alarms.sleep(REMOVAL, pause).await;
+            let swept = sweep(backend, || backend.alarms.progress(REMOVAL)).await;
+            backend.alarms.report(REMOVAL, &swept);
             pause = if swept.is_ok() { interval } else { interval.min(RETRY_AFTER) };
         }
     };
     let scrubs = async {
         loop {
+            backend.alarms.progress(SCRUB);
             let pause = scrub(backend).await;
-            backend.alarms.report(Duty::new("file scrub"), &pause);
-            tokio::time::sleep(pause.unwrap_or(RETRY_AFTER)).await;
+            backend.alarms.report(SCRUB, &pause);
+            backend.alarms.sleep(SCRUB, pause.unwrap_or(RETRY_AFTER)).await;
         }
     };
     tokio::join!(sweeps, scrubs);
 }
 
-/// Returns the number of erased files that stay for an upload.
-pub(crate) async fn sweep(backend: &Arc<NodeBackend>) -> Result<usize, Failure> {
+/// Sweeps for a purge, whose own deadline covers that. Returns the number of erased files that stay for an upload.
+pub(crate) async fn sweep_now(backend: &Arc<NodeBackend>) -> Result<usize, Failure> {
+    sweep(backend, || ()).await
+}
+
+async fn sweep(backend: &Arc<NodeBackend>, progress: impl Fn()) -> Result<usize, Failure> {
     let blobs = &backend.files;
     blobs.pins.lock().retain(|_, (at, _)| at.elapsed() < blobs.pin_duration());
     blobs.uploads.lock().forget_older(blobs.settings.unfinished_kept);
@@ -62,6 +69,7 @@ pub(crate) async fn sweep(backend: &Arc<NodeBackend>) -> Result<usize, Failure> 
         let page = blobs.with_store(move |files| files.next_folder(after.as_ref())).await?;
         let Some(last) = page.last().copied() else { return Ok(kept) };
         after = Some(last);
+        progress();
         let reading = backend.clone();
         let found = blobs.blocking(move || {
             let (mut removable, mut pinned) = (Vec::new(), 0);
@@ -78,6 +86,7 @@ pub(crate) async fn sweep(backend: &Arc<NodeBackend>) -> Result<usize, Failure> 
         kept += pinned;
         for id in removable {
             remove(backend, id).await?;
+            progress();
         }
     }
 }
@@ -208,7 +217,7 @@ async fn verify_replica(backend: &NodeBackend, id: Id) -> Result<Result<(), File
         };
         blobs.metrics.scrubbed_bytes.fetch_add(bytes, Relaxed);
         let rate = blobs.settings.scrub_rate.as_u64().max(1);
-        tokio::time::sleep(Duration::from_secs_f64(bytes as f64 / rate as f64)).await;
+        backend.alarms.sleep(SCRUB, Duration::from_secs_f64(bytes as f64 / rate as f64)).await;
         if bytes < STEP_BYTES {
             return Ok(Ok(()));
         }

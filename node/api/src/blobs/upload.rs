@@ -402,6 +402,7 @@ impl Call {
             blanks::check_size(upload.size)?;
         }
         self.files.check_size_from(&self.context, upload.size)?;
+        self.files.check_writable()?;
         let office = if let Reader::Office(office) = &reader { office.as_str() } else { "" };
         let name = Sha256::digest(format!("{}\0{office}\0{}", self.caller().principal, upload.id));
         Ok((name.into(), reader))
@@ -409,6 +410,16 @@ impl Call {
 
     /// Writes one piece of an upload. Returns the number of bytes of the upload that this node has.
     pub async fn upload_piece(&self, piece: v1::UploadPieceRequest) -> Result<u64> {
+        self.in_time(self.write_piece(piece)).await
+    }
+
+    /// Ends the wait for the disk at the call's deadline. The work on the file threads goes on.
+    async fn in_time<T>(&self, work: impl Future<Output = Result<T>>) -> Result<T> {
+        let late = |_| unavailable("the node's disk has not answered in time");
+        timeout_at(self.context.deadline.into(), work).await.map_err(late)?
+    }
+
+    async fn write_piece(&self, piece: v1::UploadPieceRequest) -> Result<u64> {
         let v1::UploadPieceRequest { upload, offset, data } = piece;
         let (upload, blobs) = (upload.unwrap_or_default(), &self.files);
         let (name, reader) = self.upload_of(&upload).await?;
@@ -430,6 +441,14 @@ impl Call {
         if !known {
             let begun = blobs.with_store(move |files| Ok(files.has_partial(&name))).await?;
             if !begun {
+                // A client stays with the node that has its bytes, and one that is cut off could never finish.
+                if NodeBackend::of(&self.backend).is_some_and(|node| node.leader().is_none()) {
+                    return Err(Failure::not_applied(
+                        "NO_LEADER",
+                        Duration::from_millis(100),
+                        "no leader is known",
+                    ));
+                }
                 blobs.check_space(true)?;
                 blobs.intake.refuses(Class::New).map_or(Ok(()), |cause| Err(intake_closed(cause)))?;
                 self.check_daily_quota(name, &reader, size).await?;
@@ -495,10 +514,8 @@ impl Call {
     pub async fn preview_upload(&self, request: v1::FinishUploadRequest) -> Result<Vec<u8>> {
         let (name, reader) = self.upload_of(&request.upload.clone().unwrap_or_default()).await?;
         let caller: UploadKey = Sha256::digest(self.caller().principal.as_bytes()).into();
-        let (backend, held) = (
-            self.backend.clone(),
-            (self.files.locks.acquire(&name).await, try_permit(&self.files.finishes)?),
-        );
+        let guard = self.in_time(async { Ok(self.files.locks.acquire(&name).await) }).await?;
+        let (backend, held) = (self.backend.clone(), (guard, try_permit(&self.files.finishes)?));
         let work = async move {
             let (blobs, whole) = (&backend.files, backend.whole_upload(name, &reader, &request).await?);
             let _held = (held, blobs.locks.acquire(&caller).await, blobs.recognising.acquire().await);
@@ -507,7 +524,7 @@ impl Call {
                 .blocking(move || worker.draw(plain, 1, 0, okno_scans::Size::Small).unwrap_or_default())
                 .await
         };
-        self.files.detached(work).await
+        self.in_time(self.files.detached(work)).await
     }
 
     async fn recognise(&self, whole: &CompleteFile, request: &v1::FinishUploadRequest) -> Result<FileRef> {

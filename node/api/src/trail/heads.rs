@@ -77,6 +77,7 @@ pub async fn keep_committing(backend: &NodeBackend, interval: Duration) {
     let mut due = Instant::now() + interval;
     loop {
         const DUTY: Duty = Duty::new("audit trail");
+        backend.alarms.progress(DUTY);
         match backend.trail.compare().await {
             Ok(Some(_)) if backend.platform.level() >= level::ACCESS => {
                 if Instant::now() >= due {

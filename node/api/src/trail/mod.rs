@@ -9,7 +9,7 @@ pub use peers::service as peer_service;
 use crate::{blobs::PeerConnections, node_backend::NodeBackend};
 use okno_cluster::ClusterHandle;
 use okno_infra::{
-    alarms::{Alarms, kinds},
+    alarms::{self, Alarms, kinds},
     error_chain,
     security_log::{
         SecurityLogError,
@@ -28,6 +28,11 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
+
+/// These two only have deadlines; their failures have an alarm of their own. A new member copies gigabytes in one turn.
+const COPYING: alarms::Duty =
+    alarms::Duty { within: Duration::from_hours(12), ..alarms::Duty::new("audit trail copies") };
+const TIDYING: alarms::Duty = alarms::Duty::new("audit trail upkeep");
 
 /// The time that a query waits for the newest records.
 const CATCH_UP_MAX: Duration = Duration::from_millis(1_500);
@@ -175,7 +180,7 @@ impl ClusterTrail {
 
     async fn keep_copying(&self) {
         loop {
-            tokio::time::sleep(COPY_INTERVAL).await;
+            self.alarms.sleep(COPYING, COPY_INTERVAL).await;
             let status = self.cluster.status();
             let others = status.members.iter().filter(|member| member.id != status.node_id);
             // A member that cannot be reached has an alarm of its own.
@@ -196,9 +201,10 @@ impl ClusterTrail {
 
     async fn keep_tidy(&self) {
         loop {
+            self.alarms.progress(TIDYING);
             let done = self.tidy().await;
             self.report(Duty::Upkeep, done.map_err(|why| format!("indexing or retention fails: {why}")));
-            tokio::time::sleep(UPKEEP_INTERVAL).await;
+            self.alarms.sleep(TIDYING, UPKEEP_INTERVAL).await;
         }
     }
 
@@ -212,7 +218,7 @@ impl ClusterTrail {
                 return Ok(());
             }
             // Indexing takes at most half of one core.
-            tokio::time::sleep(begun.elapsed()).await;
+            self.alarms.sleep(TIDYING, begun.elapsed()).await;
         }
     }
 }

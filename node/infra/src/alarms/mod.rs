@@ -120,6 +120,11 @@ impl Alarms {
         self.active.lock().contains_key(kind)
     }
 
+    /// Returns the reason of the alarm of this kind, if it is active.
+    pub fn reason(&self, kind: &str) -> Option<String> {
+        self.active.lock().get(kind).map(|active| active.alarm.reason.clone())
+    }
+
     /// Returns the active alarms, sorted by kind.
     pub fn list(&self) -> Vec<ActiveAlarm> {
         self.active.lock().values().cloned().collect()

@@ -1,4 +1,4 @@
-//! Accepted TLS connections. Each is a byte stream for tonic, and is registered so that a certificate reload
+//! Accepted and dialled TLS connections. Each is a byte stream for tonic, and is registered so that a certificate reload
 //! can close it.
 
 use crate::{
@@ -7,10 +7,7 @@ use crate::{
 };
 use futures::task::AtomicWaker;
 use parking_lot::Mutex;
-use rustls::{
-    pki_types::{CertificateDer, UnixTime},
-    server::danger::ClientCertVerifier,
-};
+use rustls::pki_types::CertificateDer;
 use std::{
     collections::HashMap,
     io,
@@ -27,7 +24,7 @@ use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
     net::TcpStream,
 };
-use tokio_rustls::server::TlsStream;
+use tokio_rustls::{client, server};
 use tonic::transport::server::Connected;
 
 /// The remote address and identity of a connection, available to each of its calls. `caller` is an error if
@@ -55,7 +52,7 @@ impl Shared {
     }
 }
 
-/// The open connections of one listener.
+/// The open connections of one listener or dialler.
 #[derive(Default)]
 pub struct Connections {
     next: AtomicU64,
@@ -67,13 +64,13 @@ impl Connections {
         self.open.lock().len()
     }
 
-    /// Closes every connection whose certificate `verifier` now rejects, and returns their number.
-    pub fn recheck(&self, verifier: &dyn ClientCertVerifier, now: UnixTime) -> usize {
+    /// Closes every connection whose certificate and intermediates `is_valid` now rejects, and returns their number.
+    pub fn recheck(&self, is_valid: impl Fn(&CertificateDer<'_>, &[CertificateDer<'_>]) -> bool) -> usize {
         // Each verification checks a signature, so do it outside the lock.
         let open: Vec<Arc<Shared>> = self.open.lock().values().cloned().collect();
         let failing = open.iter().filter(|shared| {
-            let (leaf, intermediates) = shared.chain.split_first().expect("a client certificate is required");
-            verifier.verify_client_cert(leaf, intermediates, now).is_err()
+            let (leaf, intermediates) = shared.chain.split_first().expect("a certificate is required");
+            !is_valid(leaf, intermediates)
         });
         failing.map(|shared| shared.close()).count()
     }
@@ -86,30 +83,54 @@ impl Connections {
     }
 }
 
-/// An accepted TLS stream that tonic serves. Reads and writes fail once [`Connections`] has closed it.
-pub struct TlsIo {
-    stream: TlsStream<TcpStream>,
-    info: Arc<ConnectionInfo>,
+/// A TLS stream whose reads and writes fail once [`Connections`] has closed it. `extra` lives as long as the stream.
+pub struct Registered<S, X> {
+    stream: S,
+    extra: X,
     shared: Arc<Shared>,
     id: u64,
     connections: Arc<Connections>,
-    /// The connection's slot in the listener's connection limit, released on drop.
-    _permit: Place,
 }
+
+/// An accepted stream that tonic serves, with its slot in the listener's connection limit.
+pub type TlsIo = Registered<server::TlsStream<TcpStream>, (Arc<ConnectionInfo>, Place)>;
+/// A stream that this node has dialled.
+pub type DialledIo = Registered<client::TlsStream<TcpStream>, ()>;
 
 impl TlsIo {
     pub fn new(
-        stream: TlsStream<TcpStream>,
+        stream: server::TlsStream<TcpStream>,
         info: ConnectionInfo,
         connections: Arc<Connections>,
         permit: Place,
     ) -> Self {
-        let chain = stream
-            .get_ref()
-            .1
-            .peer_certificates()
-            .map(|chain| chain.iter().map(|certificate| certificate.clone().into_owned()).collect())
-            .expect("the verifier requires a client certificate");
+        Self::register(chain_of(stream.get_ref().1), stream, (Arc::new(info), permit), connections)
+    }
+}
+
+impl DialledIo {
+    pub(super) fn dialled(stream: client::TlsStream<TcpStream>, connections: Arc<Connections>) -> Self {
+        Self::register(chain_of(stream.get_ref().1), stream, (), connections)
+    }
+}
+
+fn chain_of(connection: &rustls::CommonState) -> Vec<CertificateDer<'static>> {
+    connection.peer_certificates().expect("both verifiers require a certificate").to_vec()
+}
+
+impl<S, X> std::fmt::Debug for Registered<S, X> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "connection {}", self.id)
+    }
+}
+
+impl<S, X> Registered<S, X> {
+    fn register(
+        chain: Vec<CertificateDer<'static>>,
+        stream: S,
+        extra: X,
+        connections: Arc<Connections>,
+    ) -> Self {
         let shared = Arc::new(Shared {
             chain,
             opened: Instant::now(),
@@ -118,7 +139,7 @@ impl TlsIo {
         });
         let id = connections.next.fetch_add(1, Ordering::Relaxed);
         connections.open.lock().insert(id, shared.clone());
-        Self { stream, info: Arc::new(info), shared, id, connections, _permit: permit }
+        Self { stream, extra, shared, id, connections }
     }
 
     fn check_open(&self) -> io::Result<()> {
@@ -132,7 +153,7 @@ impl TlsIo {
     }
 }
 
-impl Drop for TlsIo {
+impl<S, X> Drop for Registered<S, X> {
     fn drop(&mut self) {
         self.connections.open.lock().remove(&self.id);
     }
@@ -141,11 +162,11 @@ impl Drop for TlsIo {
 impl Connected for TlsIo {
     type ConnectInfo = Arc<ConnectionInfo>;
     fn connect_info(&self) -> Self::ConnectInfo {
-        self.info.clone()
+        self.extra.0.clone()
     }
 }
 
-impl AsyncRead for TlsIo {
+impl<S: AsyncRead + Unpin, X: Unpin> AsyncRead for Registered<S, X> {
     fn poll_read(
         self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -159,7 +180,7 @@ impl AsyncRead for TlsIo {
     }
 }
 
-impl AsyncWrite for TlsIo {
+impl<S: AsyncWrite + Unpin, X: Unpin> AsyncWrite for Registered<S, X> {
     fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
         this.check_open()?;

@@ -4,9 +4,10 @@
 //! The verified name is `okno://<cluster>/peer/<node id>` and not a host name, because the member list
 //! identifies nodes by id and an address may pass to another node.
 
-use super::side::Side;
+use super::{connection::DialledIo, side::Side};
 use crate::identity::{Caller, Kind};
 use hyper_util::rt::TokioIo;
+use okno_cluster::limits::Limits;
 use okno_pki::provider;
 use rustls::{
     ClientConfig, DigitallySignedStruct, SignatureScheme,
@@ -17,40 +18,45 @@ use rustls::{
     crypto::{verify_tls12_signature, verify_tls13_signature},
     pki_types::{CertificateDer, ServerName, UnixTime},
 };
-use std::{fmt, io, sync::Arc, time::Duration};
+use std::{fmt, io, sync::Arc};
 use tokio::net::TcpStream;
-use tokio_rustls::{TlsConnector, client::TlsStream};
-
-/// The timeout for the TCP connection and the TLS handshake together.
-const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
+use tokio_rustls::TlsConnector;
 
 /// Opens mutually authenticated connections to other nodes.
 #[derive(Clone)]
 pub struct PeerDialer {
     side: Arc<Side>,
+    limits: Limits,
 }
 
 impl PeerDialer {
-    pub fn new(side: Arc<Side>) -> Self {
-        Self { side }
+    pub fn new(side: Arc<Side>, limits: Limits) -> Self {
+        Self { side, limits }
     }
 
     /// Connects to `address` (host:port) and verifies that the peer is `node`.
-    pub async fn dial(&self, node: u64, address: &str) -> io::Result<TlsStream<TcpStream>> {
-        tokio::time::timeout(DIAL_TIMEOUT, self.connect(node, address))
-            .await
-            .map_err(|_| io::Error::new(io::ErrorKind::TimedOut, "no connection within 3 s"))?
+    pub async fn dial(&self, node: u64, address: &str) -> io::Result<DialledIo> {
+        tokio::time::timeout(self.limits.link, self.connect(node, address)).await.map_err(|_| {
+            io::Error::new(io::ErrorKind::TimedOut, format!("no connection within {:?}", self.limits.link))
+        })?
     }
 
     /// Like [`Self::dial`], for a caller that has a time limit of its own.
-    pub async fn connect(&self, node: u64, address: &str) -> io::Result<TlsStream<TcpStream>> {
+    pub async fn connect(&self, node: u64, address: &str) -> io::Result<DialledIo> {
+        let verified_by = self.side.active();
         let config = self.config(node).map_err(io::Error::other)?;
         // This name is only sent in the TLS hello; the verifier checks the identity.
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
         let tcp = TcpStream::connect(address).await?;
         tcp.set_nodelay(true)?;
-        TlsConnector::from(Arc::new(config)).connect(name, tcp).await
+        let stream = TlsConnector::from(Arc::new(config)).connect(name, tcp).await?;
+        let stream = DialledIo::dialled(stream, self.side.dialled.clone());
+        // A reload during the handshake has not seen this connection.
+        if !Arc::ptr_eq(&verified_by, &self.side.active()) {
+            self.side.recheck_dialled();
+        }
+        Ok(stream)
     }
 
     /// Opens a gRPC channel to a peer. Each reconnection is verified again with the certificates that are
@@ -77,8 +83,8 @@ impl PeerDialer {
         let endpoint = tonic::transport::Endpoint::from_shared(format!("http://{address}"))?
             .initial_stream_window_size(stream_window)
             .initial_connection_window_size(connection_window)
-            .http2_keep_alive_interval(Duration::from_secs(2))
-            .keep_alive_timeout(Duration::from_secs(4))
+            .http2_keep_alive_interval(self.limits.exchange)
+            .keep_alive_timeout(self.limits.leader_wait)
             .keep_alive_while_idle(true);
         let (dialer, address) = (self.clone(), Arc::<str>::from(address));
         endpoint

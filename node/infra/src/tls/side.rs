@@ -43,10 +43,12 @@ pub struct Side {
     pub cluster: Arc<str>,
     section: TlsSection,
     active: ArcSwap<ActiveConfig>,
+    /// The accepted connections.
     pub connections: Arc<Connections>,
+    pub(super) dialled: Arc<Connections>,
     /// The certificates that callers have presented on this side.
     pub callers: Arc<Callers>,
-    alarms: Arc<Alarms>,
+    pub(super) alarms: Arc<Alarms>,
     /// An extra check of this node's own certificate at each reload; see [`Side::require_own`].
     own_check: OnceLock<OwnCheck>,
     /// The reason why the files on disk were last rejected. It is stored so that repeated reloads log it only
@@ -74,6 +76,7 @@ impl Side {
             section,
             active: ArcSwap::from_pointee(ActiveConfig { material, server }),
             connections: Arc::new(Connections::default()),
+            dialled: Arc::default(),
             callers: Arc::default(),
             alarms,
             own_check: OnceLock::new(),
@@ -132,7 +135,10 @@ impl Side {
                 let old = self.active.swap(Arc::new(active));
                 self.note_unrevoked(&old.material);
                 self.alarms.clear(alarm);
-                let closed = self.connections.recheck(verifier.as_ref(), now);
+                let closed = self
+                    .connections
+                    .recheck(|leaf, rest| verifier.verify_client_cert(leaf, rest, now).is_ok())
+                    + self.recheck_dialled();
                 tracing::info!(side = self.name, closed, "certificates taken over");
                 Reload::Replaced { closed }
             }
@@ -156,6 +162,13 @@ impl Side {
         }
         self.check_expiry(now);
         outcome
+    }
+
+    /// Closes the dialled connections whose peers the active files reject, and returns their number. A node sends its log
+    /// over the connections that it has dialled.
+    pub(super) fn recheck_dialled(&self) -> usize {
+        let (active, now) = (self.active(), UnixTime::now());
+        self.dialled.recheck(|leaf, rest| active.material.verify_server(leaf, rest, now).is_ok())
     }
 
     /// Raises an alarm for serial numbers that have left the lists, until they are back or the node restarts.

@@ -339,7 +339,7 @@ async fn peers_are_dialled_by_identity() {
     let address = server.address.to_string();
     let dialer = |section: &TlsSection| {
         let side = Side::load("peers", "kuzbass", section.clone(), Arc::default()).expect("loaded");
-        PeerDialer::new(side)
+        PeerDialer::new(side, Default::default())
     };
     let _stream = dialer(&one.section).dial(2, &address).await.expect("the node asked for");
     let io = accepted(&mut server).await;
@@ -347,9 +347,17 @@ async fn peers_are_dialled_by_identity() {
     assert_eq!(info.caller.as_ref().map(|caller| caller.node_id()), Ok(Some(1)));
     let error = dialer(&one.section).dial(3, &address).await.expect_err("another node answered").to_string();
     assert!(error.contains("expected peer 3"), "{error}");
+
+    // A revoked node receives nothing more, also on a connection that was dialled before.
     let mut revoking = one.section.clone();
-    revoking.revocation_lists = vec![peers.revoke(&[two.serial], Duration::ZERO, HOUR)];
-    assert!(dialer(&revoking).dial(2, &address).await.is_err(), "a revoked node");
+    revoking.revocation_lists = vec![peers.revoke(&[], HOUR, 24 * HOUR)];
+    let side = Side::load("peers", "kuzbass", revoking, Arc::default()).expect("loaded");
+    let dialer = PeerDialer::new(side.clone(), Default::default());
+    let mut stream = dialer.dial(2, &address).await.expect("it is not revoked yet");
+    peers.revoke(&[two.serial], Duration::ZERO, 24 * HOUR);
+    assert_eq!(side.reload(), Reload::Replaced { closed: 1 });
+    assert!(stream.write_all(b"a case").await.is_err());
+    assert!(dialer.dial(2, &address).await.is_err(), "a revoked node");
 }
 
 #[test]

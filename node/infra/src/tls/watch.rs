@@ -2,6 +2,7 @@
 //! covers network file systems and container mounts, which send no events.
 
 use super::side::Side;
+use crate::alarms::Duty;
 use notify::{RecursiveMode, Watcher};
 use std::{collections::BTreeSet, path::Path, sync::Arc, time::Duration};
 use tokio::sync::{Notify, mpsc};
@@ -36,6 +37,7 @@ pub async fn watch(sides: Vec<Arc<Side>>, trigger: Arc<Notify>, stop: Cancellati
     let events_possible = watcher.is_some();
     let mut poll = tokio::time::interval(POLL_INTERVAL);
     loop {
+        sides.iter().for_each(|side| side.alarms.rest(Duty::quick("certificate reloads"), POLL_INTERVAL));
         tokio::select! {
             () = stop.cancelled() => return,
             _ = poll.tick() => {}

@@ -38,6 +38,7 @@ pub async fn run<T: Send + 'static>(
     publish: impl Fn(T),
     stop: CancellationToken,
 ) {
+    alarms.progress(duty);
     loop {
         let (query, begun) = (query.clone(), Instant::now());
         let counting = tokio::task::spawn_blocking(move || priority::run_low(|| collect(&query)));
@@ -47,7 +48,7 @@ pub async fn run<T: Send + 'static>(
         if let Ok(counted) = counted {
             publish(counted);
         }
-        let pause = tokio::time::sleep(COUNT_INTERVAL.max(begun.elapsed() * PAUSE_FACTOR));
+        let pause = alarms.sleep(duty, COUNT_INTERVAL.max(begun.elapsed() * PAUSE_FACTOR));
         if stop.run_until_cancelled(pause).await.is_none() {
             return;
         }

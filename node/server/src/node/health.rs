@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     metrics::{channels, row_counts, samples},
-    tasks::{backups, calendar_alarm, channel_alarms, host_alarms, member_checks, signer_alarms},
+    tasks::{backups, calendar_alarm, channel_alarms, host_alarms, member_checks, signer_alarms, volumes},
 };
 use okno_api::middleware::MiddlewareState;
 use okno_domain::command::Class;
@@ -80,9 +80,10 @@ impl Node {
         })
     }
 
-    /// Starts the tasks that raise alarms about the host, the calendars, the signer and the connectors.
+    /// Starts the tasks that raise alarms about silent duties, the host, its volumes, the calendars, the signer and the connectors.
     pub(super) fn start_checks(&self, backend: &Arc<NodeBackend>, clients: &Arc<MiddlewareState>) {
         let (alarms, stop) = (&self.alarms, &self.stop);
+        self.tasks.spawn(stop.clone().run_until_cancelled_owned(alarms.clone().watch_duties()));
         let trial = "this cluster was restored for a rehearsal, and must never do real work";
         alarms.set(kinds::REHEARSAL, self.is_rehearsal.then(|| trial.to_owned()));
         let absent = match self.is_rehearsal {
@@ -104,6 +105,7 @@ impl Node {
         }
         if self.home.is_some() {
             self.tasks.spawn(member_checks::run(backend.clone()));
+            self.tasks.spawn(volumes::run(self.settings.clone(), alarms.clone(), stop.clone()));
             self.tasks.spawn(channel_alarms::run(backend.clone(), clients.clone(), alarms.clone()));
         }
     }

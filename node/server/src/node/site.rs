@@ -43,7 +43,10 @@ impl Node {
                 let asking = witness::keep_asking(
                     watch,
                     self.cluster.clone(),
-                    PeerDialer::new(self.sides.peers.clone()),
+                    PeerDialer::new(
+                        self.sides.peers.clone(),
+                        okno_cluster::limits::Limits::of(&self.settings.raft),
+                    ),
                 );
                 self.tasks.spawn(self.stop_peers.clone().run_until_cancelled_owned(asking));
             }

@@ -3,7 +3,7 @@
 use okno_api::backend::Backend;
 use okno_cluster::{ClusterHandle, api::Proposer};
 use okno_domain::level;
-use okno_infra::alarms::{Alarms, kinds::ACCESS_LEGACY};
+use okno_infra::alarms::{Alarms, Duty, kinds::ACCESS_LEGACY};
 use std::{sync::Arc, time::Duration};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -12,6 +12,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// act on it.
 pub async fn run(backend: Arc<Backend>, cluster: Arc<ClusterHandle>, alarms: Arc<Alarms>) {
     loop {
+        alarms.progress(Duty::quick("access checks"));
         tokio::select! {
             () = backend.stop.cancelled() => return,
             () = tokio::time::sleep(POLL_INTERVAL) => {}

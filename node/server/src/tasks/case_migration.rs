@@ -105,7 +105,7 @@ async fn run_migration(backend: &NodeBackend, migration: &Migration) {
     loop {
         tokio::select! {
             () = backend.stop.cancelled() => return,
-            () = tokio::time::sleep(POLL_INTERVAL) => {}
+            () = backend.alarms.sleep(migration.duty, POLL_INTERVAL) => {}
         }
         if backend.platform.level() < migration.level || !is_leader(backend) {
             backend.alarms.report(migration.duty, Outcome::Idle);
@@ -167,6 +167,7 @@ async fn migrate_cases(
     let (_, mut found, mut cursor) = saved.filter(|(own, ..)| *own == goal).unwrap_or_default();
     loop {
         let began = Instant::now();
+        backend.alarms.progress(migration.duty);
         let find = || (migration.find)(&backend.query, cursor.as_ref());
         let (cases, next) = tokio::task::block_in_place(|| priority::run_low(find))?;
         let pause = began.elapsed() * PAUSE_FACTOR;

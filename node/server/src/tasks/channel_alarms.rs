@@ -80,16 +80,18 @@ impl Watch {
     }
 }
 
+const DUTY: Duty = Duty::new("channel checks");
+
 /// Updates the alarms until the node stops.
 pub async fn run(backend: Arc<NodeBackend>, clients: Arc<MiddlewareState>, alarms: Arc<Alarms>) {
     let mut watches = BTreeMap::new();
     let work = async {
         loop {
-            tokio::time::sleep(POLL_INTERVAL).await;
+            alarms.sleep(DUTY, POLL_INTERVAL).await;
             alarms.set(CONNECTOR_REFUSED, listing("this node refuses", refused(&backend, &clients)));
             alarms.set(CONNECTOR_PROBLEM, listing("connectors report", backend.traffic.problems()));
             let heads = tokio::task::block_in_place(|| heads(&backend));
-            alarms.report(Duty::new("channel checks"), &heads);
+            alarms.report(DUTY, &heads);
             if let Ok(heads) = heads {
                 check_channels(&backend, &heads, &mut watches, &alarms).await;
             }

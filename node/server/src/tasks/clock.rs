@@ -2,7 +2,7 @@
 
 use okno_cluster::ClusterHandle;
 use okno_infra::{
-    alarms::{Alarms, kinds},
+    alarms::{Alarms, Duty, kinds},
     time_guard::TimeGuard,
 };
 use std::{sync::Arc, time::Duration};
@@ -65,6 +65,7 @@ pub async fn run(
     stop: CancellationToken,
 ) {
     while !stop.is_cancelled() {
+        alarms.progress(Duty::quick("clock checks"));
         tokio::task::block_in_place(|| turn(&guard, &cluster, &alarms));
         stop.run_until_cancelled(tokio::time::sleep(INTERVAL)).await;
     }

@@ -2,8 +2,8 @@
 //! cluster.
 //!
 //! `okno_ops::disk` defines the fill levels. This task turns a level into actions: it raises an alarm,
-//! restricts the leader's intake, stops a follower from accepting entries, and transfers leadership to a
-//! member with more space.
+//! restricts the leader's intake, and stops a follower from accepting entries. The cluster sees the alarms, and
+//! moves leadership to a member with a better disk.
 //!
 //! A preallocated reserve file is deleted when writes must stop, so that flushes, compactions and log
 //! truncation still have space. Its size still counts as used while it is deleted, so that deleting it does
@@ -12,14 +12,9 @@
 //! All of these conditions clear automatically once there is space again.
 
 use super::sync_probe::SyncProbe;
-use okno_cluster::{
-    ClusterHandle,
-    api::{Proposer, Role},
-};
+use okno_cluster::{ClusterHandle, api::Proposer};
 use okno_infra::alarms::{Alarms, Duty, kinds};
-use okno_ops::disk::{
-    DiskSection, DiskSpace, Level, LevelTracker, SlowDiskDetector, cluster_level, successor,
-};
+use okno_ops::disk::{DiskSection, DiskSpace, Level, LevelTracker, SlowDiskDetector, cluster_level};
 use okno_runtime::intake::{self, Intake, Reason};
 use std::{
     collections::BTreeSet,
@@ -31,16 +26,14 @@ use std::{
         Arc,
         atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
-    time::{Duration, Instant},
+    time::Duration,
 };
 use tokio_util::sync::CancellationToken;
 
 /// The interval between disk checks. A disk takes minutes to fill, and the thresholds allow for one second of
 /// writes.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// The minimum interval between leadership transfers. The new leader needs time to report the state of its
-/// own disk.
-const TRANSFER_INTERVAL: Duration = Duration::from_secs(10);
+const SPACE: Duty = Duty::quick("disk checks");
 /// The name of the reserve file in the data directory.
 const RESERVE: &str = "reserve";
 /// The reserve is limited to the size of the file system divided by this number.
@@ -164,7 +157,6 @@ pub async fn run(task: DiskTask) {
     let mut gauge = LevelTracker::new(task.settings.clone());
     let mut slowness = SlowDiskDetector::default();
     let mut probe = SyncProbe::default();
-    let mut handed_over: Option<Instant> = None;
     let mut every = tokio::time::interval(POLL_INTERVAL);
     every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
@@ -172,6 +164,7 @@ pub async fn run(task: DiskTask) {
             () = task.stop.cancelled() => return,
             _ = every.tick() => {}
         }
+        task.alarms.progress(SPACE);
         let (directory, settings) = (task.directory.clone(), task.settings.clone());
         // A hung file system must not block a network thread.
         let checked = tokio::task::spawn_blocking(move || {
@@ -182,7 +175,7 @@ pub async fn run(task: DiskTask) {
         gauge = after;
         let inodes = inodes.unwrap_or_default();
         let own = gauge.level().max(Level::of_inodes(inodes.0, inodes.1));
-        task.alarms.report(Duty::new("disk checks"), &found);
+        task.alarms.report(SPACE, &found);
         if let Ok((room, _, reserve)) = found {
             task.report_space(room, inodes, own, reserve);
         }
@@ -192,29 +185,8 @@ pub async fn run(task: DiskTask) {
         task.alarms.report(Duty::new("sync checks"), &probe.check(&task.directory, limit).await);
         let slow = slowness.update(slow_appends, now || probe.is_slow());
         task.report_slow(slow, limit);
-        let voters = task.voters();
-        task.update_intake(own, &voters);
-        if handed_over.is_none_or(|at| at.elapsed() >= TRANSFER_INTERVAL)
-            && let Some(to) = task.successor(own, slow, &voters)
-        {
-            handed_over = Some(Instant::now());
-            match task.cluster.transfer_leader(Some(to)).await {
-                Ok(to) => {
-                    tracing::warn!(to, level = %own, slow, "leadership went to a member with a better disk")
-                }
-                Err(error) => {
-                    tracing::warn!(to, %error, "leadership did not go to a member with a better disk")
-                }
-            }
-        }
+        task.update_intake(own, task.voters());
     }
-}
-
-/// The disk state that another member reports through its alarms.
-struct DiskReport {
-    node: u64,
-    level: Level,
-    slow: bool,
 }
 
 impl DiskTask {
@@ -238,6 +210,7 @@ impl DiskTask {
             };
             self.alarms.set(kind, (active == Some(kind)).then_some(reason));
         }
+        self.cluster.set_disk_room(room.free.saturating_sub(self.settings.stop_new.of(room.total)));
         self.cluster.set_disk_stopped(level == Level::Stop);
     }
 
@@ -248,16 +221,16 @@ impl DiskTask {
         self.alarms.set(kinds::DISK_SLOW, slow.then(reason));
     }
 
-    /// Returns the disk states of the other voters, derived from their alarms. No alarm means fine. Learners
-    /// are ignored, because their disks do not restrict the intake and they cannot lead.
-    fn voters(&self) -> Vec<DiskReport> {
+    /// Returns the disk levels of the other voters, derived from their alarms. No alarm means fine. Learners
+    /// are ignored, because their disks do not restrict the intake.
+    fn voters(&self) -> Vec<Level> {
         let all = self.cluster.alarms();
         let own = self.cluster.node_id();
         let voters: BTreeSet<u64> = self.cluster.members().voters().collect();
         let others = all.iter().filter(|member| member.node != own && voters.contains(&member.node));
         let report = others.map(|member| {
             let active = |kind: &str| member.alarms.iter().any(|alarm| alarm.kind == kind);
-            let level = if active(kinds::DISK_STOPPED) {
+            if active(kinds::DISK_STOPPED) {
                 Level::Stop
             } else if active(kinds::DISK_FULL) {
                 Level::StopNew
@@ -265,16 +238,14 @@ impl DiskTask {
                 Level::Low
             } else {
                 Level::Fine
-            };
-            DiskReport { node: member.node, level, slow: active(kinds::DISK_SLOW) }
+            }
         });
         report.collect()
     }
 
     /// Sets the intake level from the voters' disk levels. A follower does so too, so that its intake is
     /// correct if it becomes leader.
-    fn update_intake(&self, own: Level, others: &[DiskReport]) {
-        let mut voters: Vec<Level> = others.iter().map(|report| report.level).collect();
+    fn update_intake(&self, own: Level, mut voters: Vec<Level>) {
         voters.push(own);
         // Voters that have not reported yet count as fine.
         voters.resize(voters.len().max(self.cluster.members().voters().count()), Level::Fine);
@@ -287,20 +258,6 @@ impl DiskTask {
             tracing::warn!(?level, own = %own, "the disks move the intake");
         }
         self.intake.set(Reason::Disk, level, "");
-    }
-
-    /// Returns the member that should take over leadership because of its disk, or `None` if no transfer is
-    /// due.
-    fn successor(&self, own: Level, slow: bool, others: &[DiskReport]) -> Option<u64> {
-        if !matches!(self.cluster.role().role, Role::Leader { .. }) {
-            return None;
-        }
-        let status = self.cluster.status();
-        let reached =
-            |node: u64| status.members.iter().any(|m| m.id == node && m.connected && !m.quarantined);
-        let fast = others.iter().filter(|report| !report.slow && reached(report.node));
-        let fast: Vec<(u64, Level)> = fast.map(|report| (report.node, report.level)).collect();
-        successor(own, slow, &fast)
     }
 }
 

@@ -1,7 +1,7 @@
 //! Checks that the places which hold personal data or keys are encrypted, and raises an alarm if one is not (R-S4).
 
 use crate::settings::{Settings, key_path};
-use okno_infra::alarms::{Alarms, kinds};
+use okno_infra::alarms::{Alarms, Duty, kinds};
 use okno_ops::encryption::{Host, resolve};
 use okno_settings::{InvalidSetting, section};
 use std::{
@@ -77,6 +77,7 @@ pub async fn run(settings: Settings, alarms: Arc<Alarms>, stop: CancellationToke
     let (settings, mut logged) = (Arc::new(settings), None);
     let work = async {
         loop {
+            alarms.progress(Duty::new("encryption checks"));
             let settings = settings.clone();
             // Resolving a path on a network volume may block.
             let check = tokio::task::spawn_blocking(move || findings(&settings, &Host::at(Path::new("/"))));

@@ -57,7 +57,13 @@ pub async fn run(backend: Arc<NodeBackend>) {
         let leads =
             backend.platform.level() >= level::STATE && backend.cluster.role().leading_term().is_some();
         for reader in &mut readers {
-            let duty = Duty { name: reader.source.name(), alarm: FEED_BEHIND, patience: STUCK_FOR };
+            let duty = Duty {
+                name: reader.source.name(),
+                alarm: FEED_BEHIND,
+                patience: STUCK_FOR,
+                within: STUCK_FOR,
+            };
+            backend.alarms.progress(duty);
             if !leads {
                 backend.alarms.report(duty, Outcome::Idle);
                 continue;

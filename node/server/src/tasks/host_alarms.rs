@@ -1,7 +1,7 @@
 //! Raises the alarms about what this node's host lacks for processing scans.
 
 use okno_infra::alarms::{
-    Alarms,
+    Alarms, Duty,
     kinds::{LANDLOCK_MISSING, SCAN_DECODER_UNFIT, SCAN_PROGRAM_MISSING},
 };
 use std::{sync::Arc, time::Duration};
@@ -18,10 +18,12 @@ pub async fn run(alarms: Arc<Alarms>, stop: CancellationToken) {
         "Landlock is unavailable, so the decoders of uploaded files can read the node's keys and data";
     alarms.set(LANDLOCK_MISSING, (!okno_scans::has_landlock()).then(|| exposed.to_owned()));
     let work = async {
+        const DUTY: Duty = Duty::quick("host checks");
+        alarms.progress(DUTY);
         // A folder in the PATH may be on a network volume.
         while let Ok(missing) = tokio::task::spawn_blocking(okno_scans::missing_programs).await {
             alarms.set(SCAN_PROGRAM_MISSING, (!missing.is_empty()).then(|| missing.join("; ")));
-            tokio::time::sleep(CHECK_INTERVAL).await;
+            alarms.sleep(DUTY, CHECK_INTERVAL).await;
         }
     };
     stop.run_until_cancelled(work).await;

@@ -19,7 +19,7 @@ pub async fn run(backend: Arc<NodeBackend>) {
         let members = cluster.members();
         let mut tried = members.current.iter().map(|one| (one.node_id, one.peer_address.clone())).collect();
         loop {
-            tokio::time::sleep(POLL_INTERVAL).await;
+            alarms.sleep(ADDRESSES, POLL_INTERVAL).await;
             alarms.set(kinds::MEMBER_SLOW, cluster.slowness().map(|slowness| slowness.to_string()));
             // The lack of a leader has its own alarm.
             let reads = backend.leader().map_or(Outcome::Idle, |_| (&cluster.check_reads()).into());

@@ -4,7 +4,7 @@
 
 use crate::settings::Settings;
 use okno_infra::{
-    alarms::{Alarms, kinds},
+    alarms::{Alarms, Duty, kinds},
     cgroup,
 };
 use okno_runtime::Residency;
@@ -128,6 +128,7 @@ pub async fn run(limit: u64, residency: Residency, alarms: Arc<Alarms>, stop: Ca
     let (mut governor, limit_mib) = (Governor::new(limit), limit >> 20);
     tracing::info!(limit_mib, "node.memory_max applies");
     while stop.run_until_cancelled(tokio::time::sleep(POLL_INTERVAL)).await.is_some() {
+        alarms.progress(Duty::quick("memory checks"));
         if let Some(size) = resident_size() {
             residency.limit(governor.step(size, residency.entities()));
             if governor.must_warn(size) {

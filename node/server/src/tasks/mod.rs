@@ -29,5 +29,6 @@ pub mod signer_alarms;
 pub mod site;
 pub mod supervisor;
 mod sync_probe;
+pub mod volumes;
 pub mod watchdog;
 pub mod witness;

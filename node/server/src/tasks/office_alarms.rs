@@ -53,6 +53,8 @@ fn read_statuses(snapshot: &Snapshot) -> Result<Vec<OfficeStatus>, StorageError>
     snapshot.office_syncs()?.into_iter().map(statuses).collect()
 }
 
+const DUTY: Duty = Duty::new("office checks");
+
 /// Updates the office alarms until the node stops.
 pub async fn run(backend: Arc<Backend>, servers: Arc<OfficeServers>, alarms: Arc<Alarms>) {
     // The offices that were low on reserved case numbers at the previous check. Reserves are refilled
@@ -61,7 +63,7 @@ pub async fn run(backend: Arc<Backend>, servers: Arc<OfficeServers>, alarms: Arc
     loop {
         tokio::select! {
             () = backend.stop.cancelled() => return,
-            () = tokio::time::sleep(POLL_INTERVAL) => {}
+            () = alarms.sleep(DUTY, POLL_INTERVAL) => {}
         }
         let failing = servers.repeats.lock().failing(servers.now_ms());
         alarms.set(OFFICE_EXCHANGE_FAILS, listing("the exchange fails", failing));
@@ -73,7 +75,7 @@ pub async fn run(backend: Arc<Backend>, servers: Arc<OfficeServers>, alarms: Arc
             Some(_) => tokio::task::block_in_place(|| read_statuses(&backend.query.snapshot()?)),
             None => Ok(Vec::new()),
         };
-        alarms.report(Duty::new("office checks"), &read);
+        alarms.report(DUTY, &read);
         let Ok(statuses) = read else { continue };
         let offline = statuses.iter().filter(|one| one.offline_ms >= OFFLINE_ALARM_MS);
         let offline =

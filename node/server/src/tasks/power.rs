@@ -1,5 +1,5 @@
 //! Monitors the host's power supplies (UPS) and carries out the decisions of `okno_ops::power` (R-R4). It
-//! raises alarms and transfers leadership to a node on mains power. If the battery will not last, it shuts
+//! raises alarms, by which the cluster moves leadership to a node on mains power. If the battery will not last, it shuts
 //! the node down: the intake closes to new work, started work finishes, the process exits with code 0, and
 //! the host may be powered off.
 //!
@@ -14,12 +14,9 @@
 use super::watchdog;
 use crate::settings::Settings;
 use anyhow::{Context, Result, anyhow, ensure};
-use okno_cluster::{
-    ClusterHandle, NodeId,
-    api::{Proposer, Role},
-};
+use okno_cluster::ClusterHandle;
 use okno_infra::{
-    alarms::{Alarm, Alarms},
+    alarms::{Alarm, Alarms, Duty},
     security_log::{self, Event, SecurityLog},
     systemd,
 };
@@ -51,8 +48,6 @@ const TICK_INTERVAL: Duration = Duration::from_millis(500);
 /// How long startup waits for the first response of every supply. A supply that has not responded by then
 /// counts as silent.
 const FIRST_POLL_TIMEOUT: Duration = Duration::from_secs(5);
-/// The delay before a failed leadership transfer is retried.
-const TRANSFER_INTERVAL: Duration = Duration::from_secs(30);
 /// The timeout of the command that powers the host off.
 const SHUTDOWN_COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 /// The name of the shutdown decision in the security log. Calls rejected after it have the same reason code.
@@ -208,39 +203,22 @@ impl Power {
         let mut ticks = tokio::time::interval(TICK_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut active = BTreeMap::new();
-        let mut tried: Option<Instant> = None;
         loop {
             let reading = tokio::select! {
                 Some(heard) = self.messages.recv() => Some(heard),
                 _ = ticks.tick() => None,
             };
+            parts.alarms.progress(Duty::quick("power checks"));
             let now_ms = self.now_ms();
-            let (actions, on_battery) = {
-                let mut watch = self.watch.lock();
-                let actions = match reading {
-                    Some((index, reading)) => watch.on_poll(index, reading, now_ms),
-                    None => watch.tick(now_ms),
-                };
-                (actions, watch.on_battery())
+            let actions = match reading {
+                Some((index, reading)) => self.watch.lock().on_poll(index, reading, now_ms),
+                None => self.watch.lock().tick(now_ms),
             };
             if parts.stop.is_cancelled() {
                 continue;
             }
             for action in actions {
                 parts.act(action, &mut active, self.rules.finish_within);
-            }
-            if on_battery
-                && tried.is_none_or(|at| at.elapsed() >= TRANSFER_INTERVAL)
-                && let Some(to) = parts.successor_on_mains()
-            {
-                tried = Some(Instant::now());
-                tracing::warn!(to, "on battery: leadership goes to a node on mains");
-                let cluster = parts.cluster.clone();
-                tokio::spawn(async move {
-                    if let Err(error) = cluster.transfer_leader(Some(to)).await {
-                        tracing::warn!(%error, "leadership was not handed over");
-                    }
-                });
             }
         }
     }
@@ -316,31 +294,6 @@ impl PowerParts {
             tokio::time::sleep(finish_within).await;
             shut_down.cancel();
         });
-    }
-
-    /// If this node is the leader, returns a connected voter that has no battery alarm and can take over.
-    fn successor_on_mains(&self) -> Option<NodeId> {
-        if !matches!(self.cluster.role().role, Role::Leader { ready: true }) {
-            return None;
-        }
-        let status = self.cluster.status();
-        let short = [PowerAlarm::OnBattery.name(), PowerAlarm::PowerFailing.name()];
-        let on_battery: Vec<NodeId> = self
-            .cluster
-            .alarms()
-            .into_iter()
-            .filter(|said| said.alarms.iter().any(|alarm| short.contains(&alarm.kind.as_str())))
-            .map(|said| said.node)
-            .collect();
-        let fit = status.members.iter().filter(|member| {
-            member.id != status.node_id
-                && !member.learner
-                && member.connected
-                && !member.quarantined
-                && !on_battery.contains(&member.id)
-        });
-        // The member with the longest log can take over fastest.
-        fit.max_by_key(|member| (member.match_index, member.id)).map(|member| member.id)
     }
 }
 

@@ -11,6 +11,7 @@ use okno_cluster::{
     ClusterHandle,
     api::{Proposer, Role},
 };
+use okno_infra::alarms::Duty;
 use okno_ops::power::PowerAlarm;
 use okno_runtime::{
     call::Answer,
@@ -36,6 +37,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(5);
 /// The dependencies of the task that writes power notes.
 pub struct PowerNotesTask {
     pub cluster: Arc<ClusterHandle>,
+    pub alarms: Arc<okno_infra::alarms::Alarms>,
     pub query: Query,
     pub own: SystemClient,
     pub stop: CancellationToken,
@@ -150,7 +152,7 @@ pub async fn run(task: PowerNotesTask) {
     loop {
         tokio::select! {
             () = task.stop.cancelled() => return,
-            () = tokio::time::sleep(pause) => {}
+            () = task.alarms.sleep(Duty::new("power notes"), pause) => {}
         }
         pause = match task.write().await {
             Ok(()) => POLL_INTERVAL,

@@ -13,7 +13,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-const PURGE: Duty = Duty { alarm: PURGE_FAILS, ..Duty::new("purge") };
+/// The compaction takes hours on a large database, and says nothing meanwhile.
+const PURGE: Duty = Duty { alarm: PURGE_FAILS, within: Duration::from_hours(24), ..Duty::new("purge") };
 const REDACTION: Duty = Duty::new("journal redaction");
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const RETRY_AFTER: Duration = Duration::from_secs(600);
@@ -43,6 +44,7 @@ pub async fn run(backend: Arc<NodeBackend>, settings: PurgeSection, data_dir: Pa
 
 async fn redact(backend: &NodeBackend) {
     loop {
+        backend.alarms.progress(REDACTION);
         let (began, mut pause) = (Instant::now(), POLL_INTERVAL);
         if backend.cluster.role().leading_term().is_some() {
             let step = backend.redact_step(0).await;
@@ -64,7 +66,7 @@ async fn purge(backend: &Arc<NodeBackend>, interval: Duration, file: &Path) {
     let interval_ms = i64::try_from((interval - interval / 16 * share).as_millis()).unwrap_or(i64::MAX);
     let mut last_ms = purged_at(file);
     loop {
-        tokio::time::sleep(interval.min(RETRY_AFTER)).await;
+        backend.alarms.sleep(PURGE, interval.min(RETRY_AFTER)).await;
         let now_ms = backend.query.applied().1;
         let purged = async {
             if !erasure_times(backend)?.is_some_and(|times| is_due(times, last_ms, interval_ms, now_ms)) {
@@ -73,13 +75,18 @@ async fn purge(backend: &Arc<NodeBackend>, interval: Duration, file: &Path) {
             backend.purge().await.map(|()| true)
         };
         let purged = purged.await;
-        backend.alarms.report(PURGE, &purged);
+        backend.alarms.report(PURGE, outcome(&purged));
         if matches!(purged, Ok(true)) {
             last_ms = Some(now_ms);
             // Losing the file only causes an early purge.
             drop(std::fs::write(file, now_ms.to_string()));
         }
     }
+}
+
+/// `purged` is false if no purge was due, which is no success.
+fn outcome<E: std::fmt::Display>(purged: &Result<bool, E>) -> Outcome {
+    if matches!(purged, Ok(false)) { Outcome::Idle } else { purged.into() }
 }
 
 fn purged_at(file: &Path) -> Option<i64> {
@@ -110,7 +117,7 @@ pub fn standby_turn(
     let due =
         times().map(|times| times.is_some_and(|times| is_due(times, purged_at(&file), interval_ms, now_ms)));
     let purged = due.and_then(|due| if due { reader.purge().map(|()| true) } else { Ok(false) });
-    alarms.report(PURGE, &purged);
+    alarms.report(PURGE, outcome(&purged));
     if matches!(purged, Ok(true)) {
         drop(std::fs::write(file, now_ms.to_string()));
     }
@@ -137,6 +144,18 @@ fn is_due((first_ms, latest_ms): (i64, i64), purged_ms: Option<i64>, interval_ms
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_purge_that_was_not_due_is_no_success() {
+        let (alarms, data) = (Alarms::default(), tempfile::tempdir().unwrap());
+        let state = okno_storage::state::StateStore::open(
+            Arc::new(okno_storage::memory::MemoryEngine::new()),
+            okno_ops::backup::verify::no_genesis(),
+        )
+        .unwrap();
+        standby_turn(Some(&state.reader()), &PurgeSection::default(), data.path(), &alarms);
+        assert!(alarms.duty_samples().is_empty());
+    }
 
     #[test]
     fn purges_follow_an_erasure_within_the_interval_and_end_after_late_reports() {

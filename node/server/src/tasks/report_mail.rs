@@ -25,7 +25,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-const DUTY: Duty = Duty::new("report mail");
+/// A report over a long period is computed at a low priority, in one step.
+const DUTY: Duty = Duty { within: Duration::from_hours(1), ..Duty::new("report mail") };
 const POLL_INTERVAL: Duration = Duration::from_secs(3);
 /// The delay before retrying a schedule whose e-mails were not accepted.
 const RETRY_DELAY: Duration = Duration::from_secs(30);
@@ -38,7 +39,7 @@ pub async fn run(backend: Arc<NodeBackend>) {
     loop {
         tokio::select! {
             () = backend.stop.cancelled() => return,
-            () = tokio::time::sleep(POLL_INTERVAL) => {}
+            () = backend.alarms.sleep(DUTY, POLL_INTERVAL) => {}
         }
         if backend.platform.level() < level::STATE || backend.cluster.role().leading_term().is_none() {
             backend.alarms.report(DUTY, Outcome::Idle);
@@ -60,6 +61,7 @@ pub async fn run(backend: Arc<NodeBackend>) {
             if schedule.to.is_empty() || retry_at.contains_key(&code) {
                 continue;
             }
+            backend.alarms.progress(DUTY);
             if let Err(reason) = send(&backend, &reporting, schedule, period).await {
                 backend
                     .alarms

@@ -57,7 +57,7 @@ pub async fn run(backend: Arc<NodeBackend>) {
     loop {
         tokio::select! {
             () = backend.stop.cancelled() => return,
-            () = tokio::time::sleep(POLL_INTERVAL) => {}
+            () = backend.alarms.sleep(DUTY, POLL_INTERVAL) => {}
         }
         if !may_erase(&backend) {
             backend.alarms.report(DUTY, Outcome::Idle);
@@ -105,6 +105,7 @@ async fn scan(backend: &NodeBackend) -> Result<Scanned, StorageError> {
     let mut scan = RetentionScan::new(backend.query.world().directory.privacy(), &RecordClass::ALL);
     let mut scanned = Scanned::default();
     while !scan.is_done() && may_erase(backend) {
+        backend.alarms.progress(DUTY);
         let (began, world) = (Instant::now(), backend.query.world());
         let step = || {
             let snapshot = backend.query.snapshot()?;
@@ -122,6 +123,7 @@ async fn scan(backend: &NodeBackend) -> Result<Scanned, StorageError> {
             if !may_erase(backend) {
                 break;
             }
+            backend.alarms.progress(DUTY);
             let earliest = Instant::now() + ERASURE_INTERVAL * u32::try_from(batch.len()).unwrap_or(u32::MAX);
             erase(backend, batch.iter().map(|record| record.entity.clone()).collect(), &mut scanned).await;
             tokio::time::sleep_until(earliest.into()).await;

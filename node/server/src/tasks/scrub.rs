@@ -9,7 +9,7 @@ use okno_cluster::{
     ClusterHandle, ProcessExit, REMEDY_REBUILD,
     shell::fatal::{EXIT_IO, Fatal},
 };
-use okno_infra::alarms::{Alarms, kinds};
+use okno_infra::alarms::{Alarms, Duty, kinds};
 use okno_settings::{ByteSize, at_least, section};
 use okno_storage::{
     error::StorageError,
@@ -76,6 +76,8 @@ impl ScrubMetrics {
     }
 }
 
+const DUTY: Duty = Duty::new("database scrub");
+
 /// The dependencies of the scrub task.
 pub struct ScrubTask {
     pub cluster: Arc<ClusterHandle>,
@@ -92,13 +94,16 @@ pub async fn run(task: ScrubTask) {
     loop {
         tokio::select! {
             () = task.stop.cancelled() => return,
-            () = tokio::time::sleep(pause) => {}
+            () = task.alarms.sleep(DUTY, pause) => {}
         }
         let began = Instant::now();
         match task.pass().await {
             Ok(Some(stats)) => task.record_pass(&stats, began.elapsed()),
             Ok(None) => return,
-            Err(error) => return task.damaged(&error),
+            Err(error) => {
+                task.alarms.retire(DUTY);
+                return task.damaged(&error);
+            }
         }
         pause = task.settings.interval.saturating_sub(began.elapsed());
     }
@@ -137,7 +142,7 @@ impl ScrubTask {
             let (took, due) = (began.elapsed(), Duration::from_secs_f64(bytes as f64 / rate as f64));
             tokio::select! {
                 () = self.stop.cancelled() => return Ok(None),
-                () = tokio::time::sleep(due.saturating_sub(took).max(took * PAUSE_FACTOR)) => {}
+                () = self.alarms.sleep(DUTY, due.saturating_sub(took).max(took * PAUSE_FACTOR)) => {}
             }
         }
     }

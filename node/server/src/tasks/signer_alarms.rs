@@ -1,7 +1,7 @@
 //! Asks the signer on this node's host for its status, and raises the alarms about it (R-S5).
 
 use okno_infra::alarms::{
-    Alarms,
+    Alarms, Duty,
     kinds::{SIGNER_DOWN, SIGNER_KEY_INVALID, SIGNER_NEEDS_RENEWAL},
 };
 use okno_signing::{Signer, contract::Status};
@@ -18,6 +18,7 @@ pub async fn run(signer: Signer, alarms: Arc<Alarms>, stop: CancellationToken) {
     let mut failures = 0;
     let work = async {
         loop {
+            alarms.progress(Duty::new("signer checks"));
             update(signer.status().await, &mut failures, &alarms);
             tokio::time::sleep(POLL_INTERVAL).await;
         }

@@ -14,6 +14,7 @@ impl Supervisor {
         tokio::spawn(AssertUnwindSafe(task).catch_unwind().map(move |ended| {
             if ended.is_err() {
                 alarms.report(duty, Outcome::Paused("the task panicked: restart the node".to_owned()));
+                alarms.retire(duty);
             }
         }));
     }

@@ -179,6 +179,13 @@ impl Files {
         Partial::open(self.partial_path(name), &self.key)
     }
 
+    /// Tests that an upload could be written.
+    pub fn probe(&self) -> Result<(), FileError> {
+        make_folder(&self.folder)?;
+        make_folder(&self.folder.join(PARTIAL))?;
+        Ok(probe_directory(&self.folder.join(PARTIAL))?)
+    }
+
     pub fn has_partial(&self, name: &[u8; 32]) -> bool {
         self.partial_path(name).is_file()
     }
@@ -242,6 +249,15 @@ impl Files {
     fn partial_path(&self, name: &[u8; 32]) -> PathBuf {
         self.folder.join(PARTIAL).join(hex::encode(name))
     }
+}
+
+/// Creates, writes and syncs a file in a directory, and leaves nothing there.
+pub fn probe_directory(directory: &Path) -> io::Result<()> {
+    let path = directory.join("probe");
+    let mut file = File::create(&path)?;
+    fs::remove_file(path)?;
+    file.write_all(&[0])?;
+    file.sync_data()
 }
 
 /// Like [`Files::has`], but needs no key.

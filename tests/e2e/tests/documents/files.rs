@@ -530,17 +530,24 @@ async fn a_start_trusts_the_watermark_until_a_folder_is_gone() {
     })
     .await;
 
-    // The sample has only the first file of each folder, so the second is left to the scrub.
+    // The sample has only the first file of each folder. Only the full comparison finds that the second is gone.
     ids.sort();
     let pair = ids.windows(2).find(|pair| pair[0][..2] == pair[1][..2]).unwrap();
-    for (id, lost) in [(&pair[1], 0), (&pair[0], 2)] {
+    for (id, lost) in [(&pair[1], 1), (&pair[0], 2)] {
         std::fs::remove_file(replica_path(&cluster, 1, id)).unwrap();
         restart(&mut cluster, 1).await;
         wait_status(&cluster, 1, "the comparison", |status| {
-            status.compared && status.lacking.max(status.lost) == lost
+            assert!(!status.compared || status.lacking == lost, "{status:?}");
+            status.compared
         })
         .await;
     }
+
+    // One read that misses its file starts a comparison, which finds the other one.
+    let others = Vec::from_iter(ids.iter().filter(|id| !pair.contains(id)).take(2));
+    others.iter().for_each(|id| std::fs::remove_file(replica_path(&cluster, 1, id)).unwrap());
+    cluster.officer().client.download_file(others[0]).await.unwrap_err();
+    wait_status(&cluster, 1, "the next comparison", |status| status.compared && status.lacking == 4).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -605,12 +612,48 @@ async fn a_member_leaves_only_after_the_others_have_compared_every_file() {
     let unseen = ids.iter().find(|id| ids.iter().any(|other| other[..2] == id[..2] && other < *id)).unwrap();
     std::fs::remove_file(replica_path(&cluster, 1, unseen)).unwrap();
     restart(&mut cluster, 1).await;
-    wait_status(&cluster, 1, "the sample is checked", |status| status.compared).await;
-    assert!(!replica_path(&cluster, 1, unseen).exists(), "a start reads only a sample");
-
     let leaving = if cluster.leader().await == 2 { 3 } else { 2 };
     eventually("the removal", PATIENCE, async || cluster.remove_member(leaving).await.result()).await;
     assert!(replica_path(&cluster, 1, unseen).exists());
+}
+
+#[tokio::test]
+async fn a_node_whose_volume_of_files_hangs_or_fails_is_not_healthy() {
+    use okno_e2e::members::oknoctl;
+    let cluster = Cluster::start(3).await;
+    queue::wait_level(&cluster).await;
+    cluster.test_file(1, 100).await;
+    let [hung, broken] = [2, 3].map(|node| cluster.entry(node).data.join("blobs/partial"));
+    // Opening a pipe that nobody reads never returns, like a call on a hung volume.
+    let (pipe, began) = (hung.join("probe"), std::time::Instant::now());
+    eventually("the pipe", PATIENCE, async || {
+        std::process::Command::new("mkfifo")
+            .arg(&pipe)
+            .status()
+            .unwrap()
+            .success()
+            .then_some(())
+            .ok_or("it is taken")
+    })
+    .await;
+    assert!(cluster.wait_for_alarm(2, "FILES_CLOSED", PATIENCE).await.contains("it hangs"));
+    eprintln!("the hung volume was named after {:?}", began.elapsed());
+    assert!(oknoctl(&cluster, &["doctor"]).await.answer.to_string().contains("FILES_CLOSED"));
+    assert_ne!(oknoctl(&cluster, &["health", "--without", "3"]).await.code, 0);
+    let through_2 = cluster.desk_at(2, "operator", people::OFFICER);
+    let refused =
+        through_2.once(proto::UploadPieceRequest { upload: Some(upload("a", b"a")), ..Default::default() });
+    assert_eq!(reason(refused.await), "FILES_UNAVAILABLE");
+    cluster.test_file(2, 100).await;
+
+    drop(std::fs::File::open(&pipe).unwrap());
+    eventually("a file in the folder's place", PATIENCE, async || {
+        std::fs::remove_dir_all(&broken).and_then(|()| std::fs::write(&broken, ""))
+    })
+    .await;
+    cluster.wait_alarm_cause("FILES_CLOSED", Some("Not a directory"), PATIENCE).await.unwrap();
+    std::fs::remove_file(&broken).unwrap();
+    cluster.wait_alarm_cause("FILES_CLOSED", None, PATIENCE).await.unwrap();
 }
 
 #[tokio::test]

@@ -23,7 +23,7 @@ pub(super) async fn run(backend: &Arc<NodeBackend>) {
                 interval(&blobs.settings)
             }
         };
-        tokio::time::sleep(pause).await;
+        backend.alarms.sleep(super::duty("bucket cache"), pause).await;
     }
 }
 

@@ -74,6 +74,7 @@ pub(super) fn is_erased(state: &Snapshot, id: FileId) -> Result<bool, Failure> {
 }
 
 pub(super) async fn run(backend: &Arc<NodeBackend>, backups: Backups) {
+    const DUTY: okno_infra::alarms::Duty = super::duty("moving files to the bucket");
     let (blobs, mut progress, mut term) = (&backend.files, Progress::default(), None);
     loop {
         let leading = backend.cluster.role().leading_term();
@@ -84,7 +85,7 @@ pub(super) async fn run(backend: &Arc<NodeBackend>, backups: Backups) {
             blobs.report(Activity::Lead, None);
         }
         if leading.is_none() || !level::allows(backend.platform.level(), level::LIFE_CYCLE) {
-            tokio::time::sleep(IDLE).await;
+            backend.alarms.sleep(DUTY, IDLE).await;
             continue;
         }
         let pause = match turn(backend, &backups, &mut progress).await {
@@ -102,7 +103,7 @@ pub(super) async fn run(backend: &Arc<NodeBackend>, backups: Backups) {
                 interval(&blobs.settings)
             }
         };
-        tokio::time::sleep(pause).await;
+        backend.alarms.sleep(DUTY, pause).await;
     }
 }
 

@@ -130,7 +130,7 @@ async fn mend_suspects(backend: &Arc<NodeBackend>) {
         };
         // A bucket that fails as a whole has its own alarm, and says nothing about single objects.
         if due.is_empty() || !blobs.cold.passed_check() {
-            tokio::time::sleep(IDLE).await;
+            backend.alarms.sleep(super::duty("mending the bucket"), IDLE).await;
             continue;
         }
         for (id, was_due) in due {

@@ -123,8 +123,9 @@ impl ColdTier {
         !self.problems.lock().contains_key(&Activity::Check)
     }
 
-    pub(super) fn metrics(&self) -> [(&'static str, f64); 6] {
+    pub(super) fn metrics(&self) -> [(&'static str, f64); 7] {
         [
+            ("bucket_objects", self.known.load(Relaxed)),
             ("in_bucket", self.known.load(Relaxed)),
             ("cache_bytes", self.cache.lock().bytes()),
             ("bucket_moved_total", self.moved.load(Relaxed)),
@@ -297,6 +298,11 @@ fn no_bucket() -> BucketError {
     BucketError::Settings("this node has no files.bucket in its settings".into())
 }
 
+/// Returns a duty of the cold tier. One turn may copy many large files, and failures are reported as `BUCKET_FAILS`.
+const fn duty(name: &'static str) -> okno_infra::alarms::Duty {
+    okno_infra::alarms::Duty { within: Duration::from_hours(12), ..okno_infra::alarms::Duty::new(name) }
+}
+
 /// Runs the cold tier's tasks. The blob store must be open. `phase` is the node's phase as its clients see it.
 pub(super) async fn run(backend: &Arc<NodeBackend>, backups: Backups, mut phase: watch::Receiver<NodePhase>) {
     if !backend.files.cold.is_set() {
@@ -343,7 +349,7 @@ async fn check(backend: &Arc<NodeBackend>) {
             }
         }
         blobs.report(Activity::Check, problem);
-        tokio::time::sleep(interval(&blobs.settings)).await;
+        backend.alarms.sleep(duty("bucket checks"), interval(&blobs.settings)).await;
     }
 }
 

@@ -68,7 +68,10 @@ impl From<okno_signing::Error> for Halt {
 pub async fn run(backend: Arc<NodeBackend>, key: String) {
     let (stop, worker) = (backend.stop.clone(), Worker { backend, key });
     let work = async {
-        const DUTY: Duty = Duty::new("automatic steps");
+        // Every step of a page may run into its time limit.
+        const DUTY: Duty =
+            Duty { within: STEP_TIMEOUT.saturating_mul(2 * PAGE as u32), ..Duty::new("automatic steps") };
+        worker.backend.alarms.progress(DUTY);
         // `pass` is the outcome of all pages since the first.
         let (mut after, mut pass) = (None, Ok(()));
         loop {
@@ -82,7 +85,7 @@ pub async fn run(backend: Arc<NodeBackend>, key: String) {
             if after.is_none() {
                 pass = Ok(());
             }
-            tokio::time::sleep(pause).await;
+            worker.backend.alarms.sleep(DUTY, pause).await;
         }
     };
     stop.run_until_cancelled(work).await;

@@ -32,7 +32,7 @@ const ATTEMPT: Duration = Duration::from_secs(30);
 /// A backlog, such as the whole journal after an upgrade, takes one part in this many of a thread's time.
 const BACKLOG_SHARE: u32 = 4;
 const DUTY: Duty =
-    Duty { name: "checkpoints", alarm: kinds::CHECKPOINTS_FAIL, patience: Duration::from_secs(300) };
+    Duty { alarm: kinds::CHECKPOINTS_FAIL, patience: Duration::from_secs(300), ..Duty::new("checkpoints") };
 /// The maximum size of a GOST signature that is stored, which keeps a list of checkpoints within a gRPC message.
 const GOST_BYTES_MAX: usize = 64 * 1024;
 
@@ -222,7 +222,7 @@ impl Notary {
         while backend.cluster.role().leading_term().is_some() && covered(backend)? < index {
             let begun = Instant::now();
             self.advance(backend, index, begun + ATTEMPT).await?;
-            tokio::time::sleep(begun.elapsed() * (BACKLOG_SHARE - 1)).await;
+            backend.alarms.sleep(DUTY, begun.elapsed() * (BACKLOG_SHARE - 1)).await;
         }
         Ok(())
     }
@@ -232,6 +232,7 @@ impl Notary {
         let work = async {
             let started = Instant::now();
             loop {
+                backend.alarms.progress(DUTY);
                 let leads = backend.cluster.role().leading_term().is_some()
                     && level::allows(backend.platform.level(), level::LIFE_CYCLE);
                 let outcome =

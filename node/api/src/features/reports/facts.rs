@@ -101,7 +101,10 @@ impl ReportFacts {
         match thread::Builder::new().name("figures".into()).spawn(move || this.follow(&journal, &own, &stop))
         {
             Ok(thread) => *self.thread.lock() = Some(thread),
-            Err(error) => alarms.report(DUTY, Outcome::Paused(format!("its thread cannot start: {error}"))),
+            Err(error) => {
+                alarms.report(DUTY, Outcome::Paused(format!("its thread cannot start: {error}")));
+                alarms.retire(DUTY);
+            }
         }
     }
 
@@ -181,6 +184,7 @@ impl ReportFacts {
         stop: &CancellationToken,
     ) -> Result<(), Error> {
         self.views.send_replace(None);
+        alarms.progress(DUTY);
         let mut store = Store::open(&self.folder)?;
         let (began, mut saved, mut extractor) = (Instant::now(), Instant::now(), None);
         while !stop.is_cancelled() {
@@ -200,6 +204,7 @@ impl ReportFacts {
             }
             let (mut through, mut facts) = (place.index, Vec::new());
             for _ in 0..ROUND_ENTRIES / ENTRIES {
+                alarms.progress(DUTY);
                 let past = Journal::of(journal)?;
                 if through >= past.0.applied_index {
                     break;

@@ -197,8 +197,10 @@ async fn status(session: &Session) -> Result<(), Failure> {
             let [id, files, lacking, lost, fetched, damaged] =
                 [node.served_by, node.files, node.lacking, node.lost, node.fetched, node.damaged]
                     .map(|n| n.to_string());
+            // A node has a count of files as soon as its sample is checked.
+            let partly = if node.files > 0 { "sampled" } else { "not yet" };
             let (compared, lacking, lost) =
-                if node.compared { ("yes", lacking, lost) } else { ("not yet", "?".into(), "?".into()) };
+                if node.compared { ("yes", lacking, lost) } else { (partly, "?".into(), "?".into()) };
             [id, compared.into(), files, (node.bytes >> 20).to_string(), lacking, lost, fetched, damaged]
         });
         output::line(&table(

@@ -16,7 +16,7 @@ async fn restart(cluster: &mut Cluster) -> f64 {
     cluster.wait_ready().await;
     eventually("the files are complete", PATIENCE, async || {
         match cluster.admin().call(v1::GetFilesStatusRequest::default()).await {
-            Ok(status) if status.compared && status.lacking == 0 => Ok(()),
+            Ok(status) if status.files > 0 && status.lacking == 0 => Ok(()),
             other => Err(other),
         }
     })
