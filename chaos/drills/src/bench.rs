@@ -39,8 +39,17 @@ const FIRST_BACKUP_WITHIN: Duration = Duration::from_secs(300);
 /// The longest wait for a write or an upload. The product's target is 3 s, but a two-core host that runs three nodes and their
 /// load gets more, and the report shows the actual time.
 const WAIT_MAX: Duration = Duration::from_secs(15);
-/// The alarms that describe a trial cluster, and may come later than the first look at it.
-const TRIAL_ALARMS: [&str; 2] = ["BACKUP_TARGET", "DATA_UNENCRYPTED"];
+/// The alarms that describe a trial cluster, and may come later than the first look at it. Its target is on the same disk,
+/// nothing is encrypted, and the certificates and lists that a drill issues end within days.
+const TRIAL_ALARMS: [&str; 7] = [
+    "BACKUP_TARGET",
+    "DATA_UNENCRYPTED",
+    "TLS_CLIENTS_CALLERS",
+    "TLS_CLIENTS_CERTIFICATE",
+    "TLS_CLIENTS_REVOCATION_ENDS",
+    "TLS_PEERS_CERTIFICATE",
+    "TLS_PEERS_REVOCATION_ENDS",
+];
 
 /// A handle to a fault that has begun.
 #[derive(Debug, Clone, Copy)]

@@ -7,7 +7,7 @@ use crate::{
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// The number of round trips in a median.
+/// The number of samples in a median.
 const SAMPLES: usize = 5;
 /// A node's sync time is the 90th percentile of this many syncs, so that a disk that often stalls counts as slow.
 const SYNCS: usize = 50;
@@ -82,6 +82,8 @@ pub struct Latency {
     pub voters: BTreeSet<NodeId>,
     /// The recent syncs, newest first: the time of the report before each, and its duration.
     syncs: VecDeque<(u64, u64)>,
+    /// The newest syncs, however old.
+    last_syncs: Samples,
     reported_ms: u64,
     peers: BTreeMap<NodeId, Peer>,
     slower: Option<(u64, Slowness)>,
@@ -93,15 +95,17 @@ impl Latency {
     }
 
     pub fn record_sync(&mut self, took_ms: u64) {
+        self.last_syncs.push(took_ms);
         self.syncs.truncate(SYNCS - 1);
         self.syncs.push_front((self.reported_ms, took_ms));
     }
 
-    /// Missing samples count as 0.
+    /// Missing samples count as 0. A disk that is always slow may make too few syncs for the percentile, so the median of
+    /// the newest ones counts too.
     fn sync_ms(&self) -> u64 {
         let mut sorted = Vec::from_iter(self.syncs.iter().map(|(_, took_ms)| *took_ms));
         sorted.sort_unstable();
-        sorted.into_iter().nth_back(SYNCS / 10).unwrap_or(0)
+        sorted.into_iter().nth_back(SYNCS / 10).unwrap_or(0).max(self.last_syncs.median())
     }
 
     fn is_much_slower(&self, own_ms: u64, other_ms: u64) -> bool {
@@ -205,13 +209,13 @@ mod tests {
 
     #[test]
     fn only_a_large_and_lasting_difference_counts() {
-        assert_eq!(after(16, 400, 1, Some(5)), Some(2));
-        assert_eq!(after(16, 1, 300, Some(5)), Some(2));
+        assert_eq!(after(15, 400, 1, Some(5)), Some(2));
+        assert_eq!(after(15, 1, 300, Some(5)), Some(2));
         assert_eq!(after(9, 400, 1, Some(5)), None, "it is brief");
-        assert_eq!(after(16, 90, 1, Some(1)), None, "it is small");
-        assert_eq!(after(16, 100, 300, Some(300)), None, "all are slow");
-        assert_eq!(after(16, 17, 451, Some(161)), Some(2), "its votes would split");
-        assert_eq!(after(16, 400, 300, Some(300)), Some(2), "it would vote too late");
-        assert_eq!(after(16, 400, 1, None), None, "the other node should not lead");
+        assert_eq!(after(15, 90, 1, Some(1)), None, "it is small");
+        assert_eq!(after(15, 100, 300, Some(300)), None, "all are slow");
+        assert_eq!(after(15, 17, 451, Some(161)), Some(2), "its votes would split");
+        assert_eq!(after(15, 400, 300, Some(300)), Some(2), "it would vote too late");
+        assert_eq!(after(15, 400, 1, None), None, "the other node should not lead");
     }
 }

@@ -176,6 +176,7 @@ async fn damaged(bench: &mut Bench) {
     let into = bench.scratch().join("restored");
     let id = uuid::Uuid::new_v4().to_string();
     let fault = bench.fault("files of the backup rot, one after the other");
+    bench.waive(fault, &[Promise::Doctor], "only the weekly scrub would read the damaged files");
     // Skip large files, such as the binaries in the backup. The smaller ones cover every kind of file.
     let mut accepted = Vec::new();
     for path in files(&target) {

@@ -55,6 +55,8 @@ async fn start(bench: &mut Bench) -> (Rig, Desk) {
     let mut rig = Rig::prepare(bench.prepare(Plan::default()), &[]).await;
     bench.begin().await;
     rig.connect(bench.cluster()).await;
+    bench.leave_alarm("SIGNER_DOWN", "the signer ends with the drill");
+    bench.leave_alarm("SIGNER_NEEDS_RENEWAL", "the signer has trial keys");
     (rig, bench.cluster().officer())
 }
 

@@ -169,11 +169,11 @@ described! {
     Counter "okno_files_bucket_deleted_total" "Objects that this node deleted from the bucket of old files";
     Counter "okno_files_bucket_fetched_total" "Files that this node fetched from the bucket";
     Counter "okno_files_bucket_moved_total" "Files that this node moved to the bucket";
+    Gauge "okno_files_bucket_objects" "Files that are in the bucket, as of the last count";
     Gauge "okno_files_cache_bytes" "Size of this node's replicas of files that are in the bucket";
     Counter "okno_files_cache_evicted_total" "Replicas removed from this node because their files are in the bucket";
     Counter "okno_files_damaged_total" "Damaged file replicas found on this node";
     Counter "okno_files_fetched_total" "Files that this node fetched from other members";
-    Gauge "okno_files_bucket_objects" "Files that are in the bucket, as of the last count";
     Gauge "okno_files_in_bucket" "The former name of okno_files_bucket_objects, whose ending Prometheus reserves for histograms";
     Gauge "okno_files_known" "Files stored in the cluster, as of the last count";
     Gauge "okno_files_known_bytes" "Total size of the files stored in the cluster, as of the last count";

@@ -12,3 +12,4 @@ mod notices;
 pub mod registers;
 mod retention;
 mod scans;
+mod volume;
