@@ -170,6 +170,8 @@ pub struct ClusterSettings {
     /// New member addresses that were given to this node while it was stopped.
     pub moved: AddressOverrides,
     pub time_limit: Option<std::sync::Arc<dyn TimeLimit>>,
+    /// True if the log is archived. It is then retained from the start, until the archiver says how far it has got.
+    pub is_archived: bool,
 }
 
 /// Limits the step that replicated time may take even if all clocks agree on it.
@@ -187,6 +189,7 @@ impl Default for ClusterSettings {
             disk_hung: Duration::from_secs(10),
             moved: AddressOverrides::default(),
             time_limit: None,
+            is_archived: false,
         }
     }
 }

@@ -294,6 +294,16 @@ groups:
           description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
           runbook_url: file:///usr/share/doc/okno/runbooks/erasure-ledger.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/erasure-ledger.md
+      - alert: OknoRestoreDamaged
+        expr: 'okno_alarm{kind="RESTORE_DAMAGED"} == 1'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The restored data has failed its verification
+          summary_ru: Восстановленные данные не прошли проверку
+          description: '{{ $labels.instance }} serves damaged data and takes no backups. Restore again from an older backup.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/restore-damaged.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/restore-damaged.md
       - alert: OknoDataUnencrypted
         expr: 'okno_alarm{kind="DATA_UNENCRYPTED"} == 1'
         for: 5m
@@ -725,7 +735,7 @@ groups:
       - alert: OknoArchiveBehind
         expr: 'max by (job) (okno_archive_lag_seconds) > 60 unless on (job) (okno_archive_lag_seconds <= 60 and on (job, instance) okno_archive_writes == 1) or max by (job) (okno_alarm{kind="ARCHIVE_BEHIND"}) == 1'
         for: 2m
-        labels: {severity: warning}
+        labels: {severity: critical}
         annotations:
           summary: The log archive is lagging
           summary_ru: Архив журнала отстаёт

@@ -1849,6 +1849,28 @@ tests:
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="OknoErasureLedger"}', value: 1}
+  - name: the restored data is damaged
+    interval: 1m
+    input_series:
+      - {series: 'up{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n1"}', values: '3x300'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="RESTORE_DAMAGED"}', values: '0x15 1x280'}
+      - {series: 'up{job="okno",instance="n2"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n2"}', values: '0x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n2"}', values: '3x300'}
+      - {series: 'up{job="okno",instance="n3"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n3"}', values: '0x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n3"}', values: '3x300'}
+      - {series: 'okno_backup_age_seconds{job="okno",instance="n2"}', values: '3600x300'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 12m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="OknoRestoreDamaged"}', value: 1}
   - name: the standby goes silent, and later the site is fenced
     interval: 1m
     input_series:

@@ -179,6 +179,7 @@ impl Hub {
         let mut peers = Peers::new(parts.own, voters, &limits);
         peers.set_members(&table.voters().collect(), &ids(&table));
         let (applied, _) = parts.reader.applied();
+        let archived = if parts.settings.is_archived { 0 } else { u64::MAX };
         Arc::new(Self {
             own: parts.own,
             settings: parts.settings,
@@ -217,7 +218,7 @@ impl Hub {
             disk_stopped: AtomicBool::new(false),
             disk_room: AtomicU64::new(u64::MAX),
             complete: Mutex::default(),
-            archived: AtomicU64::new(u64::MAX),
+            archived: AtomicU64::new(archived),
             purged: AtomicU64::new(0),
             applied_wanted: AtomicBool::new(false),
             unstamped_since_ms: AtomicU64::new(u64::MAX),

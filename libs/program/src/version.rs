@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 
 /// The highest feature level that this release supports. It repeats `okno_storage::level::FEATURE_LEVEL` for
 /// programs that do not link the store; `oknoctl` does not compile if the two differ.
-pub const FEATURE_LEVEL: u32 = 11;
+pub const FEATURE_LEVEL: u32 = 12;
 
 static TEXT: OnceLock<String> = OnceLock::new();
 

@@ -93,6 +93,7 @@ pub fn cluster_settings(settings: &Settings) -> ClusterSettings {
         raft: settings.raft.clone(),
         seed,
         certificate_cluster: Some(settings.cluster.name.clone()),
+        is_archived: settings.backup.archive && settings.backup.has_target(),
         ..ClusterSettings::default()
     }
 }

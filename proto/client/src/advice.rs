@@ -168,8 +168,8 @@ const ALL: &[Advice] = &[
     )
     .remedy(
         Area::Backups,
-        "Подготовьте хранилище на другом носителе (`oknoctl backup init --target DIR`) и укажите его в [backup] либо восстановите доступ к нему. Затем выполните `oknoctl backup now`.",
-        "Prepare a target on another medium (`oknoctl backup init --target DIR`) and name it in [backup], or repair the existing one. Then run `oknoctl backup now`.",
+        "Если копии не хватает сканов после восстановления, выполните `oknoctl restore-files`. Иначе подготовьте хранилище на другом носителе (`oknoctl backup init --target DIR`) и укажите его в [backup] либо восстановите доступ к нему. Затем выполните `oknoctl backup now`.",
+        "If a backup lacks scans after a restore, run `oknoctl restore-files`. Otherwise prepare a target on another medium (`oknoctl backup init --target DIR`) and name it in [backup], or repair the existing one. Then run `oknoctl backup now`.",
     ),
     advice(
         "backup-damaged",
@@ -181,6 +181,17 @@ const ALL: &[Advice] = &[
         Area::Backups,
         "Выполните `oknoctl backup now` и проверьте новую копию. Выясните, почему пропали или испортились файлы.",
         "Run `oknoctl backup now`, and verify the new backup. Find out why files were lost or damaged.",
+    ),
+    advice(
+        "restore-damaged",
+        "The restored data is damaged",
+        "Позвоните инженеру сейчас: восстановление нужно повторить. Приём идёт, новая работа сохранится.",
+        "Call the engineer now: the restore must be repeated. Visitors are served, and the new work will be kept.",
+    )
+    .remedy(
+        Area::Data,
+        "Повторите восстановление из более ранней копии: `oknoctl restore --of НОВЫЙ-КЛАСТЕР --backup БОЛЕЕ-РАННЯЯ`. Новая работа при этом сохраняется.",
+        "Restore again from an older backup: `oknoctl restore --of NEW-CLUSTER --backup OLDER`. That keeps the new work.",
     ),
     advice(
         "standby",
@@ -218,8 +229,8 @@ const ALL: &[Advice] = &[
     advice(
         "archive-behind",
         "The archive is behind",
-        "Сообщите инженеру, если не пройдёт за час. Приём не страдает.",
-        "Tell the engineer if it stands for an hour. Visitors notice nothing.",
+        "Позвоните инженеру сейчас: приём идёт, но новая работа может не попадать в резервные копии.",
+        "Call the engineer now: visitors are served, but new work may reach no backup.",
     )
     .remedy(
         Area::Backups,
@@ -454,8 +465,8 @@ const ALL: &[Advice] = &[
     )
     .remedy(
         Area::Data,
-        "Выполните `oknoctl file status`. Верните ключ файлов, освободите место или запустите остановленные узлы.",
-        "Run `oknoctl file status`. Put the key of the files back, free disk space, or start the members that are down.",
+        "Выполните `oknoctl file status`. После восстановления из копии выполните `oknoctl restore-files`. В остальных случаях верните ключ файлов, освободите место или запустите остановленные узлы.",
+        "Run `oknoctl file status`. After a restore, run `oknoctl restore-files`. Otherwise put the key of the files back, free disk space, or start the members that are down.",
     ),
     advice(
         "audit-trail",

@@ -10,7 +10,6 @@ mod client;
 pub mod cold;
 mod credentials;
 mod error;
-pub mod lease;
 mod probe;
 mod settings;
 #[cfg(feature = "stand-in")]

@@ -110,6 +110,21 @@ impl Upload {
         Ok(id)
     }
 
+    /// Like [`Self::finish`], but returns false and leaves the object as it is if it exists. Few servers take a condition
+    /// for an object of several parts, so two writers that finish one at the same moment may both succeed.
+    pub fn finish_new(mut self) -> Result<bool, BucketError> {
+        if self.id.is_none() {
+            return match self.bucket.put(&self.key, std::mem::take(&mut self.part), Condition::Absent) {
+                Err(BucketError::Conflict) => Ok(false),
+                other => other.map(|_| true),
+            };
+        }
+        if self.bucket.stat(&self.key)?.is_some() {
+            return Ok(false);
+        }
+        self.finish().map(|()| true)
+    }
+
     pub fn finish(mut self) -> Result<(), BucketError> {
         if self.id.is_none() {
             return self.bucket.put(&self.key, std::mem::take(&mut self.part), Condition::Always).map(drop);

@@ -3,7 +3,6 @@
 use okno_bucket::{
     Bucket, BucketError, BucketSection, Condition, PART_BYTES,
     cold::{ColdFile, ColdStore},
-    lease::{Lease, Request},
     stand_in::{Fault, StandIn, empty_place},
 };
 use sha2::{Digest as _, Sha256};
@@ -72,36 +71,6 @@ fn listings_are_complete_ordered_and_relative_to_the_prefix() {
     assert_eq!(list("a/05", None, false).0, keys[50..60]);
     bucket.delete(&keys).and_then(|()| bucket.delete(&["never"])).expect("deleted");
     assert!(list("", None, false).0.is_empty());
-}
-
-#[test]
-fn a_lease_has_one_writer_or_many_readers_and_expires() {
-    let (section, _server) = empty_place();
-    let bucket = open(&section);
-    let acquire = |holder: &str, exclusive| {
-        Lease::acquire(&bucket, "lock", Request { holder: holder.into(), exclusive, grace: Duration::ZERO })
-    };
-    let writer = acquire("node 1", true).expect("free");
-    for exclusive in [false, true] {
-        assert!(
-            matches!(acquire("node 2", exclusive), Err(BucketError::Held(by)) if by.starts_with("node 1"))
-        );
-    }
-    writer.confirm().expect("held");
-    drop(writer);
-    let readers = [acquire("one", false).expect("free"), acquire("two", false).expect("shared")];
-    assert!(matches!(acquire("node 1", true), Err(BucketError::Held(_))));
-    drop(readers);
-    let outcomes: Vec<_> = std::thread::scope(|scope| {
-        let racers = [(); 6].map(|()| scope.spawn(|| acquire("racer", true)));
-        racers.into_iter().map(|racer| racer.join().expect("no panic")).collect()
-    });
-    assert_eq!(outcomes.iter().filter(|outcome| outcome.is_ok()).count(), 1, "{outcomes:?}");
-    drop(outcomes);
-    let dead =
-        r#"[{"token":"0198c0de-0000-7000-8000-000000000001","name":"dead","exclusive":true,"until_ms":1}]"#;
-    bucket.put("lock", dead, Condition::Always).expect("written");
-    acquire("node 3", true).expect("the dead holder's lease has expired");
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::mutants::{self, Mutant};
 
 /// The highest feature level that this release supports. The domain marks what each level added: fields with
 /// `Since`, and events and messages with their `level`.
-pub const FEATURE_LEVEL: u32 = 11;
+pub const FEATURE_LEVEL: u32 = 12;
 
 /// The feature level of the first release, which every later release reads. A cluster below it, whose
 /// founders stopped within their first second, is raised to it before it accepts work.
@@ -29,6 +29,9 @@ pub const REPLIES_REDACTED: u32 = 10;
 
 /// The feature level from which purges, routine digests and the archive of files handle only a part of the data.
 pub const PARTIAL_UPKEEP: u32 = 11;
+
+/// The feature level from which backups have format 4: new scans are archived without a lock, and a lost list of them leaves a hole.
+pub const SCAN_LISTS: u32 = 12;
 
 /// The format version of all commits except notes.
 pub(crate) const COMMIT_VERSION: u16 = 1;

@@ -35,7 +35,7 @@ use std::{
 pub use fixtures::administrator as admin;
 
 /// The feature levels that releases have written.
-pub const RELEASED: [u32; 4] = [3, 8, 9, 10];
+pub const RELEASED: [u32; 5] = [3, 8, 9, 10, 11];
 /// The office that has a server.
 pub const HOME: &str = "north";
 pub const OFFICES: [&str; 3] = [HOME, "south", "east"];

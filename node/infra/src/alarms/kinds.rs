@@ -94,7 +94,8 @@ kinds! {
     BACKUP_ABSENT: Warning, false, "backup-overdue", "На сервере не настроено резервное копирование";
     BACKUP_FAILED: Warning, false, "backup-overdue", "Резервное копирование не удалось";
     BACKUP_TARGET: Warning, false, "backup-overdue", "Место для резервных копий недоступно или лежит на том же диске";
-    ARCHIVE_BEHIND: Warning, false, "archive-behind", "Архив журнала отстаёт";
+    ARCHIVE_BEHIND: Alarm, false, "archive-behind", "Архив журнала отстаёт";
+    RESTORE_DAMAGED: Alarm, false, "restore-damaged", "Восстановленные данные не прошли проверку";
     // The second site.
     STANDBY_BEHIND: Warning, false, "standby", "Резервная площадка отстаёт или не готова принять работу";
     STANDBY_SILENT: Warning, false, "standby", "Резервная площадка не отвечает";

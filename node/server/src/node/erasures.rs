@@ -1,5 +1,5 @@
-//! Starts the erasure ledger and the backups. A restored or recovered node holds its clients and backups back until it
-//! has repeated the ledger's erasures.
+//! Starts the erasure ledger and the backups. A restored or recovered node holds its clients and its archive back until
+//! it has repeated the ledger's erasures, and its backups until it has verified and purged its data.
 
 use super::{Arc, Node, NodeBackend, NodePhase};
 use crate::tasks::{
@@ -24,15 +24,18 @@ impl Node {
         // The writers outlast the clients, so that they record an erasure from the node's last moments.
         let watch = erasure_ledger::start(backend, &places, self.alarms.clone(), &self.stop_peers);
         self.tasks.spawn(watch.context("starting the threads of the erasure ledger")?);
+        if let Some(backups) = self.backups.clone() {
+            self.tasks
+                .spawn(self.stop_peers.clone().run_until_cancelled_owned(backups::watch_archives(backups)));
+        }
         let Some(pending) = Pending::open(&self.settings.node.data_dir)? else {
             self.may_back_up.cancel();
             if let Some(backups) = &self.backups {
-                backups::start(backups).context("starting the threads of backups")?;
+                let started = backups::start_archives(backups).and_then(|()| backups::start_backups(backups));
+                started.context("starting the threads of backups")?;
             }
             return Ok(self.cluster.phases());
         };
-        // The purge must truncate the log. No archive needs it, because a new cluster has no backup yet.
-        self.cluster.set_archived(u64::MAX);
         let repeated = self.may_back_up.clone();
         let promoted = Promoted::open(&self.settings.node.data_dir, self.cluster.status().cluster)?;
         let lossless = promoted.is_some_and(|promoted| matches!(promoted.cut, Cut::Lossless(_)));
@@ -47,28 +50,28 @@ impl Node {
             repeated.clone(),
         )
         .lossless(lossless, lineage.map(|own| own.replaces_generation));
-        let opened = repeat.open.clone();
+        let (opened, archives) = (repeat.open.clone(), repeat.archives.clone());
         self.tasks.spawn(repeat.run(self.alarms.clone()));
 
         let (sender, phases) = watch::channel(NodePhase::Starting);
-        let (cluster, mut backups) = (self.cluster.clone(), self.backups.clone());
-        let archives = self.settings.backup.archive;
+        if let Some(backups) = self.backups.clone() {
+            let start = async move {
+                archives.cancelled().await;
+                let archiving = backups::start_archives(&backups);
+                repeated.cancelled().await;
+                if let Err(error) = archiving.and(backups::start_backups(&backups)) {
+                    tracing::error!(%error, "the threads of backups cannot be started");
+                }
+            };
+            self.tasks.spawn(self.stop_peers.clone().run_until_cancelled_owned(start));
+        }
+        let cluster = self.cluster.clone();
         let follow = async move {
             let mut own = cluster.phases();
             loop {
-                let (phase, clean, open) =
-                    (own.borrow_and_update().clone(), repeated.is_cancelled(), opened.is_cancelled());
-                if let Some(backups) = backups.take_if(|_| clean) {
-                    if archives {
-                        cluster.set_archived(cluster.state().applied().0);
-                    }
-                    if let Err(error) = backups::start(&backups) {
-                        tracing::error!(%error, "the threads of backups cannot be started");
-                    }
-                }
+                let (phase, open) = (own.borrow_and_update().clone(), opened.is_cancelled());
                 sender.send_replace(if phase.is_serving() && !open { NodePhase::Starting } else { phase });
                 tokio::select! {
-                    () = repeated.cancelled(), if !clean => {}
                     () = opened.cancelled(), if !open => {}
                     changed = own.changed() => if changed.is_err() { return },
                 }

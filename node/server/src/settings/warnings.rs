@@ -7,6 +7,9 @@ use okno_infra::{logs, tls::Finding};
 use okno_proto::address::Address;
 use std::{os::unix::fs::MetadataExt, path::Path};
 
+/// Another node stands in for the archive's writer within three turns.
+const ARCHIVE_EVERY_MAX: std::time::Duration = std::time::Duration::from_secs(3);
+
 /// Returns a finding for each setting that cannot work. The text of each finding starts with the setting's
 /// key.
 pub fn warnings(settings: &Settings) -> Vec<Finding> {
@@ -54,6 +57,13 @@ pub fn warnings(settings: &Settings) -> Vec<Finding> {
     }
     for path in settings.backup.more_files.iter().filter(|path| !exists(path)) {
         fault("backup.more_files", format!("there is no {}", path.display()));
+    }
+    if settings.backup.has_target()
+        && settings.backup.archive
+        && settings.backup.archive_every > ARCHIVE_EVERY_MAX
+    {
+        let text = "backup.archive_every: above 3s, the archive may lag by more than 10 s while a node fails";
+        found.push(Finding { fault: false, text: text.to_owned() });
     }
     found.extend(crate::standby::fault(settings).map(Finding::fault));
     found.extend(crate::tasks::memory::beyond_host(settings).map(|text| Finding { fault: false, text }));

@@ -7,9 +7,9 @@ use okno_api::{
     node_backend::NodeBackend,
     trail::ClusterTrail,
 };
-use okno_cluster::{ClusterHandle, api::Role};
+use okno_cluster::{ClusterHandle, NodePhase, api::Role};
 use okno_infra::{
-    alarms::{Alarms, kinds},
+    alarms::{Alarms, Duty, Outcome, kinds},
     time_guard::TimeGuard,
 };
 use okno_ops::backup::{
@@ -21,7 +21,7 @@ use okno_ops::backup::{
     software::{LEFT_OUT, SETTINGS},
     take::{BackupInfo, Source},
     target::Target,
-    tasks::{self, BackupAlarm, Figures, MemberView, Targets},
+    tasks::{self, BackupAlarm, Figures, MemberView, Sign, Targets, Task},
 };
 use okno_storage::{
     error::StorageError,
@@ -34,7 +34,7 @@ use okno_storage::{
 use std::{
     path::{Path, PathBuf},
     sync::Arc,
-    time::Instant,
+    time::{Duration, Instant},
 };
 use uuid::Uuid;
 
@@ -65,6 +65,25 @@ pub struct BackupSource {
     /// The network threads, on which the trail is copied.
     network: tokio::runtime::Handle,
     writing_settings: parking_lot::Mutex<()>,
+    /// The duties of each target's tasks, in the order of the targets.
+    duties: Vec<[(Task, Duty); 5]>,
+}
+
+/// Returns the duties of a target's tasks. A target that hangs stops their threads, so only their deadlines can tell.
+fn duties(target: &Path) -> [(Task, Duty); 5] {
+    let (quick, long) = (Duty::quick("").within, Duration::from_secs(900));
+    let all = [
+        (Task::Log, "archiving the log", quick),
+        (Task::History, "comparing the history", quick),
+        (Task::Files, "archiving scans", long),
+        (Task::Backups, "taking backups", long),
+        (Task::Scrubs, "scrubbing", long),
+    ];
+    all.map(|(task, name, within)| {
+        // A duty's name lasts as long as the process, and a node has at most two targets.
+        let name = format!("{name} on {}", target.display()).leak();
+        (task, Duty { alarm: kinds::BACKUP_TARGET_SILENT, within, ..Duty::new(name) })
+    })
 }
 
 pub type Backups = Targets<BackupSource>;
@@ -101,24 +120,40 @@ pub fn new(
         record: record.clone(),
         network: tokio::runtime::Handle::current(),
         writing_settings: parking_lot::Mutex::default(),
+        duties: settings.backup.places()?.iter().map(|place| duties(place.root())).collect(),
     };
     Ok(Some(Arc::new(Targets::new(source, &settings.backup)?)))
 }
 
-/// Starts the backup, archive and scrub threads of each target. Shutdown does not wait for them, because the target may
-/// hang. The next run cleans up whatever they leave behind.
-pub fn start(backups: &Arc<Backups>) -> std::io::Result<()> {
+/// Starts the threads that archive the log and new scans on each target. Shutdown does not wait for them, because the target
+/// may hang. What they leave behind expires.
+pub fn start_archives(backups: &Arc<Backups>) -> std::io::Result<()> {
     for backups in backups.each() {
-        let keeper = backups.clone();
-        std::thread::Builder::new().name("backup".into()).spawn(move || keeper.run_backups())?;
         let keeper = backups.clone();
         std::thread::Builder::new().name("archive".into()).spawn(move || keeper.run_archive())?;
         let keeper = backups.clone();
         std::thread::Builder::new().name("archive-files".into()).spawn(move || keeper.run_file_archive())?;
+    }
+    Ok(())
+}
+
+/// Starts the threads that take backups and scrub each target, like [`start_archives`].
+pub fn start_backups(backups: &Arc<Backups>) -> std::io::Result<()> {
+    for backups in backups.each() {
+        let keeper = backups.clone();
+        std::thread::Builder::new().name("backup".into()).spawn(move || keeper.run_backups())?;
         let keeper = backups.clone();
         std::thread::Builder::new().name("backup-scrub".into()).spawn(move || keeper.run_scrubs())?;
     }
     Ok(())
+}
+
+/// Keeps the alarm about the archives true while their threads hang. It never returns.
+pub async fn watch_archives(backups: Arc<Backups>) {
+    loop {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        backups.each().iter().for_each(|tasks| tasks.watch_archive());
+    }
 }
 
 impl BackupSource {
@@ -227,6 +262,20 @@ impl tasks::Node for BackupSource {
 
     fn is_forked(&self) -> bool {
         self.parts.fork.lock().is_some()
+    }
+
+    fn is_quarantined(&self) -> bool {
+        matches!(*self.parts.cluster.phases().borrow(), NodePhase::Quarantined { .. })
+    }
+
+    fn report(&self, target: usize, task: Task, sign: Sign) {
+        let Some((_, duty)) = self.duties[target].iter().find(|(own, _)| *own == task) else { return };
+        match sign {
+            Sign::Alive => self.parts.alarms.progress(*duty),
+            Sign::Turn(failure) => {
+                self.parts.alarms.report(*duty, failure.map_or(Outcome::Idle, Outcome::Failed))
+            }
+        }
     }
 
     fn space(&self, directory: &Path) -> Option<(u64, u64)> {

@@ -194,13 +194,6 @@ impl SiteGuard {
         self.alarms.set(kinds::STANDBY_BEHIND, reason(health.behind));
         self.alarms.set(kinds::STANDBY_SILENT, reason(health.silent));
         self.alarms.set(kinds::SITE_UNARCHIVED, reason(health.witnessed));
-        let silent = self
-            .backups
-            .iter()
-            .flat_map(|backups| backups.each())
-            .filter_map(|tasks| tasks.silence(self.watch.settings().target_wait()));
-        let silent = silent.map(|why| format!("{why}, so a revert would go unnoticed"));
-        self.alarms.set(kinds::BACKUP_TARGET_SILENT, reason(silent.collect()));
     }
 
     /// Notes an index that covers every response of this node, which gives none any more.

@@ -27,6 +27,8 @@ const REHEARSAL_AGE_MAX_MS: i64 = 15 * DAY_MS;
 const PULL_AGE_MAX_MS: i64 = DAY_MS;
 /// How far in the future a backup's date may lie, because clocks differ.
 pub(super) const FUTURE_MAX_MS: i64 = 60_000;
+/// How far the archive of scans may be behind that of the log. It allows for a node that has to fetch a file first.
+const SCANS_LAG_MAX_MS: i64 = 600_000;
 /// The name of the recipient set of an encrypted segment that has no sidecar and follows an unencrypted backup.
 const UNKNOWN: &str = "unknown";
 
@@ -221,17 +223,41 @@ impl Inventory {
             Some(receipt) if receipt.error.is_some() => format!("NOT restored at {}", day(receipt.at_ms)),
             Some(receipt) => format!("restored at {} in {:.0} s", day(receipt.at_ms), receipt.seconds),
         };
-        format!("{checked}; {restored}")
+        let scans = match &self.scans {
+            None => "scans sampled".to_owned(),
+            Some(found) if found.unrecorded == 0 => "scans listed".to_owned(),
+            Some(found) => format!("scans listed, {} without a checksum", found.unrecorded),
+        };
+        format!("{checked}; {restored}; {scans}")
     }
 
-    /// Says why a default restore would fail or stop short of `archived` and of what the target knows.
+    /// Says why a default restore would fail, stop short of `archived` and of what the target knows, or lack scans.
     pub fn loss(&self, archived: u64) -> Option<String> {
+        self.loss_of_entries(archived).or_else(|| self.loss_of_scans())
+    }
+
+    pub fn loss_of_scans(&self) -> Option<String> {
+        let lag = || {
+            let (newest, _) = self.readable().next_back()?;
+            let segments = &self.archives.get(&newest.generation)?.segments;
+            let lacking = segments.iter().find(|one| one.name.to > self.files_to.max(newest.index))?;
+            let lag_ms = segments.last()?.sidecar.as_ref()?.last_ms - lacking.sidecar.as_ref()?.last_ms;
+            (lag_ms > SCANS_LAG_MAX_MS)
+                .then(|| format!("the scans after entry {} are not archived", self.files_to))
+        };
+        self.scans_lost.clone().or_else(|| self.scans.as_ref()?.loss()).or_else(lag)
+    }
+
+    /// Says why a default restore would fail or stop short.
+    pub fn loss_of_entries(&self, archived: u64) -> Option<String> {
         let rest = || match self.spans().pop() {
             Some(last) => format!("backup {} restores up to {}", last.backup, last.to),
             None => "nothing can be restored".to_owned(),
         };
         match self.backups.last() {
-            None => (archived > 0).then(|| "the backups are gone from the target".to_owned()),
+            None => {
+                (archived > 0 && !self.continues).then(|| "the backups are gone from the target".to_owned())
+            }
             Some((_, Err(BackupError::Newer { .. }))) => None,
             Some((id, Err(error))) => {
                 Some(format!("the newest backup, {id}, is unreadable ({error}); {}", rest()))
@@ -240,17 +266,24 @@ impl Inventory {
                 let end =
                     self.archives.get(&newest.generation).map_or(0, |archive| archive.end).max(archived);
                 let reach = self.reach(newest);
-                let gap = (reach.index < end).then(|| {
+                (reach.index < end).then(|| {
                     format!(
                         "the archive has a gap or damage after {reach}, so later entries cannot be restored"
                     )
-                });
-                gap.or_else(|| self.scans_lost.clone())
+                })
             }
             Some((id, Ok((_, state)))) => {
                 Some(format!("the newest backup, {id}, is {}; {}", state.text(), rest()))
             }
         }
+    }
+
+    /// Says why a command must not vouch for this folder: a default restore would fail, or lose something.
+    pub fn objection(&self) -> Option<String> {
+        let critical = self.faults(&Live::default()).into_iter().find(Fault::is_critical);
+        critical
+            .map(|fault| fault.text)
+            .or_else(|| self.backups.is_empty().then(|| "there is no backup".to_owned()))
     }
 
     pub fn faults(&self, live: &Live) -> Vec<Fault> {

@@ -1,143 +1,219 @@
-//! Finds out what a restore drops: the history that the target holds beyond the restored entry.
+//! Finds out what a restore drops: the history that the target holds beyond the restored entry, in the restored cluster and
+//! in every cluster that came after it.
 //!
-//! That history is rebuilt in a scratch database, by replaying the rest of the archive on a checkpoint of the restored
-//! one. If the archive does not reach the newest backup, that backup is assembled instead. This crate does not interpret
-//! entities, so the caller compares the two states.
+//! The end of each history is rebuilt in a scratch database, one at a time. This crate does not interpret entities, so the
+//! caller compares each with the restored state.
 //!
-//! A fault of the later history never fails the restore, because it may be the reason for restoring an earlier moment.
+//! A fault of a later history never fails the restore, because it may be the reason for restoring an earlier moment.
 
 use super::{
     BackupError, Observer, archive,
+    crypt::Identities,
     ledger::{self, PENDING, WITHDRAWALS},
-    manifest::{self, Manifest},
-    restore::{Plan, apply},
-    target::{remove, rename_durably},
-    verify::{DbSnapshot, assemble, low_memory_options, no_genesis},
+    lineage::{self, Lineage},
+    manifest,
+    planted::{self, Planted},
+    restore::Until,
+    route::Route,
+    target::{Folder, remove, rename_durably},
+    verify::{DbSnapshot, assemble, low_memory_options},
 };
-use okno_storage::{
-    keys,
-    rocks::RocksEngine,
-    state::{StateStore, StateView},
-};
+use okno_storage::{keys, rocks::RocksEngine, state::StateView};
 use std::{
+    collections::BTreeMap,
     fs::OpenOptions,
     io::{BufWriter, Write},
     os::unix::fs::OpenOptionsExt,
-    path::Path,
-    sync::Arc,
+    path::{Path, PathBuf},
 };
+use uuid::Uuid;
 
 /// The name of the list of dropped changes in a restored data directory.
 pub const LIST: &str = "dropped.csv";
-/// The scratch databases in the work directory: the replayed checkpoint, and the newest backup.
+/// The scratch databases in the work directory: the replayed checkpoint, and a later backup.
 const SCRATCH: [&str; 2] = ["replayed", "newest"];
 
-/// The restored state, and the latest state of the same history.
+/// The restored state, and the latest state of one cluster.
 pub struct Histories {
     pub restored: StateView,
+    pub cluster: Uuid,
     pub latest: StateView,
-    /// The reason why `latest` does not reach the last entry on the target, if it does not.
-    pub unread: Option<String>,
+    /// The last entry that both states share.
+    pub shared: u64,
+    /// The entry up to which the cluster's history is in the restored state, or was reviewed as its predecessor's.
+    pub reviewed: u64,
 }
 
-/// Compares the states. It writes the list of dropped changes, and returns the commands by which the new nodes withdraw
-/// access again ([`ledger::Pending::withdrawals`]).
-pub type Review<'a> =
-    dyn FnMut(Histories, &mut dyn Write) -> Result<Vec<serde_json::Value>, BackupError> + 'a;
-
-/// Calls `review` if the target holds entries after `index`, and leaves its results in `work` for [`install`]. The
-/// restored database in `work` must be closed. Returns the index of the last erasure that it has read, or 0.
-pub(super) fn review(
-    plan: &Plan<'_>,
-    (generation, index): (u64, u64),
-    work: &Path,
-    review: &mut Review<'_>,
-    observer: &dyn Observer,
-) -> Result<u64, BackupError> {
-    let backups = manifest::readable(plan.folder)?.into_iter().filter(|made| made.generation == generation);
-    let newest = backups.max_by_key(|made| made.index);
-    let archived = archive::last_segment(plan.folder, generation, 0)?.map_or(0, |name| name.to);
-    let end = archived.max(newest.as_ref().map_or(0, |made| made.index));
-    if end <= index {
-        return Ok(0);
-    }
-    let [replayed, assembled] = SCRATCH.map(|name| work.join(name));
-    RocksEngine::open(work, &low_memory_options())?.checkpoint(&replayed)?;
-    let (mut latest, mut reached) = (&replayed, replay_rest(plan, generation, &replayed, observer)?);
-    if let Some(newest) = newest.filter(|made| made.index > reached.index) {
-        match rebuild(plan, &newest, &assembled, observer) {
-            Ok(further) => (latest, reached) = (&assembled, further),
-            Err(BackupError::Stopped) => return Err(BackupError::Stopped),
-            Err(error) => {
-                // It may have filled the disk.
-                remove(&assembled)?;
-                reached.fault = Some(error);
-            }
-        }
-    }
-    let unread = (reached.index < end).then(|| {
-        let cause =
-            reached.fault.map_or_else(|| "the archive has a gap".to_owned(), |fault| fault.to_string());
-        format!("entries {} to {end} cannot be read: {cause}", reached.index + 1)
-    });
-    let histories = Histories {
-        restored: DbSnapshot::open(work)?.view(),
-        latest: DbSnapshot::open(latest)?.view(),
-        unread,
-    };
-    let erased =
-        histories.latest.last_row(keys::TABLE_BY_INDEX)?.map_or(Ok(0), |key| keys::journal_index(&key))?;
-    let path = work.join(LIST);
-    let io = BackupError::io(&path);
-    let mut list =
-        BufWriter::new(OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path).map_err(&io)?);
-    let withdrawals = review(histories, &mut list)?;
-    list.flush().and_then(|()| list.get_ref().sync_all()).map_err(&io)?;
-    if !withdrawals.is_empty() {
-        ledger::write(&work.join(WITHDRAWALS), &withdrawals)?;
-    }
-    remove(&replayed)?;
-    remove(&assembled).map(|()| erased)
+/// Compares the restored state with the later ones, and writes the list of dropped changes.
+pub trait Review {
+    fn compare(&mut self, histories: Histories, list: &mut dyn Write) -> Result<(), BackupError>;
+    /// Notes that a history, or its end, cannot be compared.
+    fn unread(&mut self, reason: String);
+    /// Returns the commands by which the new nodes withdraw access again ([`ledger::Pending::withdrawals`]).
+    fn finish(&mut self, list: &mut dyn Write) -> Result<Vec<serde_json::Value>, BackupError>;
 }
 
-/// The last entry that a scratch database has, and the fault that ended its replay.
-struct Reached {
+/// A scratch database with as much of a cluster's history as can be read.
+struct Rebuilt {
+    database: PathBuf,
     index: u64,
     fault: Option<BackupError>,
 }
 
-fn rebuild(
-    plan: &Plan<'_>,
-    backup: &Manifest,
-    into: &Path,
-    observer: &dyn Observer,
-) -> Result<Reached, BackupError> {
-    assemble(plan.folder, backup, plan.identities, into, observer)?;
-    replay_rest(plan, backup.generation, into, observer)
+struct Reviewer<'a> {
+    /// The restored database.
+    work: &'a Path,
+    identities: &'a Identities,
+    observer: &'a dyn Observer,
+    review: &'a mut dyn Review,
+    list: &'a mut dyn Write,
+    /// The entry up to which each cluster was reviewed.
+    reached: BTreeMap<Uuid, u64>,
 }
 
-/// Applies the archive to a database as far as it is readable.
-fn replay_rest(
-    plan: &Plan<'_>,
-    generation: u64,
-    database: &Path,
+/// Calls `review` if the target holds history after the route's entry `index`, and leaves its results in `work` for
+/// [`install`]. The restored database in `work` must be closed. Returns the index of the last erasure that it has read in the
+/// restored cluster, or 0.
+pub(super) fn review(
+    (route, index): (&Route, u64),
+    work: &Path,
+    identities: &Identities,
+    review: &mut dyn Review,
     observer: &dyn Observer,
-) -> Result<Reached, BackupError> {
-    let engine = RocksEngine::open(database, &low_memory_options())?;
-    let mut state = StateStore::open(Arc::new(engine.clone()), no_genesis())?;
-    let (from, chain) = (state.position().index, hex::encode(state.position().chain));
-    let read =
-        archive::read(plan.folder, generation, (from, &chain), plan.identities, observer, |_, entries| {
-            let applied = state.position().index;
-            let entries =
-                entries.into_iter().map(|archived| archived.entry).filter(|entry| entry.index > applied);
-            apply(&mut state, &entries.collect::<Vec<_>>()).map(|()| true)
-        });
-    engine.flush()?;
-    match read {
-        Err(BackupError::Stopped) => Err(BackupError::Stopped),
-        read => Ok(Reached { index: state.position().index, fault: read.err() }),
+) -> Result<u64, BackupError> {
+    let own = route.stretch_of(index);
+    let end = end_of(&own.folder, own.generation)?;
+    let mut later = lineage::later(&own.folder, &route.backup.genesis, own.generation)?;
+    later.retain(|_| !planted::is(Planted::LaterClustersAreIgnored));
+    if end <= index && later.is_empty() {
+        return Ok(0);
     }
+    let path = work.join(LIST);
+    let io = BackupError::io(&path);
+    let mut list =
+        BufWriter::new(OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path).map_err(&io)?);
+    let mut reviewer =
+        Reviewer { work, identities, observer, review, list: &mut list, reached: BTreeMap::new() };
+    let mut erased = 0;
+    if end > index {
+        let rebuilt = reviewer.rebuild_own(&own.folder, own.generation, route);
+        erased = reviewer.compare(&own.folder, rebuilt, end)?;
+    }
+    for cluster in &later {
+        let rebuilt =
+            Route::choose(&cluster.folder, None, Until::End).and_then(|route| reviewer.rebuild(&route));
+        reviewer.compare(&cluster.folder, rebuilt, end_of(&cluster.folder, cluster.generation)?)?;
+    }
+    let withdrawals = review.finish(&mut list)?;
+    list.flush().and_then(|()| list.get_ref().sync_all()).map_err(&io)?;
+    if !withdrawals.is_empty() {
+        ledger::write(&work.join(WITHDRAWALS), &withdrawals)?;
+    }
+    Ok(erased)
+}
+
+/// Returns the last entry that a cluster is known to have stored, even if it can no longer be read.
+fn end_of(folder: &Folder, generation: u64) -> Result<u64, BackupError> {
+    let archived = archive::last_segment(folder, generation, 0)?.map_or(0, |name| name.to);
+    let listed = super::sidecar::Sidecars::list(folder, generation)?.end();
+    let backups = manifest::list(folder)?.into_iter();
+    let backups = backups.filter(|(_, read)| read.as_ref().map_or(true, |one| one.generation == generation));
+    Ok(backups.map(|(id, _)| manifest::Manifest::order(&id).0).fold(archived.max(listed), u64::max))
+}
+
+impl Reviewer<'_> {
+    /// Replays the rest of the restored cluster's archive on a checkpoint of the restored database. If that does not reach
+    /// the newest backup, it starts from that backup instead.
+    fn rebuild_own(&self, folder: &Folder, generation: u64, route: &Route) -> Result<Rebuilt, BackupError> {
+        let database = self.work.join(SCRATCH[0]);
+        RocksEngine::open(self.work, &low_memory_options())?.checkpoint(&database)?;
+        let rest = Route::from_backup(folder, manifest::Manifest { generation, ..route.backup.clone() });
+        let (index, fault) = rest.replay_to_end(&database, self.identities, self.observer)?;
+        let mut rebuilt = Rebuilt { database, index, fault };
+        let backups = manifest::readable(folder)?.into_iter().filter(|made| made.generation == generation);
+        if let Some(newest) = backups.max_by_key(|made| made.index).filter(|made| made.index > index) {
+            match self.rebuild(&Route::from_backup(folder, newest)) {
+                Ok(further) => rebuilt = further,
+                Err(BackupError::Stopped) => return Err(BackupError::Stopped),
+                Err(error) => rebuilt.fault = Some(error),
+            }
+        }
+        Ok(rebuilt)
+    }
+
+    fn rebuild(&self, route: &Route) -> Result<Rebuilt, BackupError> {
+        let database = self.work.join(SCRATCH[1]);
+        let replayed = assemble(route.source(), &route.backup, self.identities, &database, self.observer)
+            .and_then(|()| route.replay_to_end(&database, self.identities, self.observer));
+        if replayed.is_err() {
+            // It may have filled the disk.
+            remove(&database)?;
+        }
+        replayed.map(|(index, fault)| Rebuilt { database, index, fault })
+    }
+
+    /// Passes one cluster's history to the review, and names what is missing of it before the entry `end`. Returns the index
+    /// of its last erasure, or 0.
+    fn compare(
+        &mut self,
+        folder: &Folder,
+        rebuilt: Result<Rebuilt, BackupError>,
+        end: u64,
+    ) -> Result<u64, BackupError> {
+        let (cluster, mut erased) = (folder.cluster, 0);
+        match rebuilt.and_then(|rebuilt| Ok((self.open(folder, &rebuilt)?, rebuilt))) {
+            Ok((histories, Rebuilt { index, fault, .. })) => {
+                if index < end {
+                    let cause =
+                        fault.map_or_else(|| "the archive has a gap".to_owned(), |fault| fault.to_string());
+                    self.review.unread(format!(
+                        "in cluster {cluster}, entries {} to {end} cannot be read: {cause}",
+                        index + 1
+                    ));
+                }
+                let last = histories.latest.last_row(keys::TABLE_BY_INDEX)?;
+                erased = last.map_or(Ok(0), |key| keys::journal_index(&key))?;
+                self.reached.insert(cluster, index);
+                self.review.compare(histories, self.list)?;
+            }
+            Err(BackupError::Stopped) => return Err(BackupError::Stopped),
+            Err(error) => {
+                self.review.unread(format!("the history of cluster {cluster} cannot be read: {error}"))
+            }
+        }
+        SCRATCH.iter().try_for_each(|name| remove(&self.work.join(name)))?;
+        Ok(erased)
+    }
+
+    fn open(&self, folder: &Folder, rebuilt: &Rebuilt) -> Result<Histories, BackupError> {
+        let (restored, latest) =
+            (DbSnapshot::open(self.work)?.view(), DbSnapshot::open(&rebuilt.database)?.view());
+        let shared = last_shared(&restored, &latest)?;
+        // Without the record, the predecessor's changes are only listed twice.
+        let lineage = folder.record::<Lineage>().unwrap_or_default();
+        let inherited = lineage.and_then(|own| Some(own.after.min(*self.reached.get(&own.replaces)?)));
+        let reviewed = inherited.map_or(shared, |index| index.max(shared));
+        Ok(Histories { restored, cluster: folder.cluster, latest, shared, reviewed })
+    }
+}
+
+/// Returns the last index at which two states have the same hash chain.
+fn last_shared(one: &StateView, other: &StateView) -> Result<u64, BackupError> {
+    let chain = |view: &StateView, index: u64| {
+        view.journal(index - 1, 1).map(|rows| rows.first().map(|row| row.chain))
+    };
+    let (mut shared, mut at_most) = (0, one.position()?.index.min(other.position()?.index));
+    // The newest rows come first, because an old one may be the damage for which the data is restored.
+    let mut index = at_most;
+    while shared < at_most {
+        if chain(one, index)? == chain(other, index)? {
+            shared = index;
+        } else {
+            at_most = index - 1;
+        }
+        index = shared + (at_most - shared).div_ceil(2);
+    }
+    Ok(shared)
 }
 
 /// Moves the results of a review from a node's work directory to their places, if there are any.

@@ -112,7 +112,7 @@ pub fn test_writes(from: &Folder) -> Result<(), BackupError> {
     Ok(())
 }
 
-/// Returns the clusters that were restored from the target and have stored nothing on it, newest first, each with the
+/// Returns the later clusters that were restored from the target and have stored nothing on it, newest first, each with the
 /// entry up to which it was restored. Their other hosts may still have to be restored.
 pub fn unstarted(from: &Folder) -> Result<Vec<(Uuid, u64)>, BackupError> {
     let target = Target::of(from);
@@ -123,6 +123,8 @@ pub fn unstarted(from: &Folder) -> Result<Vec<(Uuid, u64)>, BackupError> {
             found.extend(read(medium, &claims.join(cluster.to_string()))?.map(|claimed| (claimed, cluster)));
         }
     }
+    let own = super::lineage::generation_of(from)?;
+    found.retain(|((generation, _), _)| *generation > own);
     found.sort();
     Ok(found.into_iter().rev().map(|((_, index), cluster)| (cluster, index)).collect())
 }

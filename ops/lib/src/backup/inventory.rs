@@ -2,13 +2,17 @@
 //! [`coverage`](super::coverage) says what can be restored.
 
 use super::{
-    BackupError,
+    BackupError, Observer, Phase,
     archive::{self, SegmentName},
-    files::{follow, sample},
-    generation,
+    files::{
+        inventory::{self as scans, Check, Findings},
+        lists::Mark,
+        sample,
+    },
+    generation, ledger,
     lineage::Lineage,
     manifest::{self, Listed, Manifest},
-    objects::StoredForms,
+    objects::{Progress, StoredForms},
     planted::{self, Planted},
     pull::Pulled,
     rehearsal::Receipt,
@@ -47,8 +51,12 @@ pub struct Inventory {
     pub files_to: u64,
     /// A damaged file outside the cluster's folder that a restore reads.
     pub obstacle: Option<String>,
-    /// What a sample of the newest backup's scans and forms lacks.
+    /// What the lists of new scans and forms lack, or a sample of the newest backup's.
     pub scans_lost: Option<String>,
+    /// The comparison of all scans and forms with a listing. Only [`Inventory::listed`] makes it.
+    pub scans: Option<Findings>,
+    /// True for a restored cluster whose archive continues a predecessor's backups, and that has had none of its own.
+    pub continues: bool,
     /// A folder that holds a backup under another name than its id.
     pub renamed: Option<String>,
     pub scrubbed: Option<ScrubRecord>,
@@ -73,7 +81,7 @@ pub(super) fn backups(folder: &Folder, listed: Vec<Listed>, damage: &Damage) -> 
 
 /// Returns the index that the archive had reached if all of it is gone, or else 0. The file archive never passes it.
 fn vanished_end(folder: &Folder) -> Result<u64, BackupError> {
-    let reached = follow::reached(folder);
+    let reached = Mark::Lists.read(folder).and_then(|listed| Ok(listed.max(Mark::Indexes.read(folder)?)));
     if archive::generations(folder)?.is_empty() { reached } else { Ok(0) }
 }
 
@@ -121,6 +129,12 @@ impl Inventory {
         if found.loss(0).is_some() { Self::read(folder) } else { Ok(found) }
     }
 
+    /// Like [`Self::of`], and also lists every scan. That takes minutes for millions of them.
+    pub fn listed(folder: &Folder, observer: &dyn Observer) -> Result<Self, BackupError> {
+        let scans = scans::check(folder, Check::LISTING, &mut Progress::new(observer, 0, Phase::Blobs))?;
+        Ok(Self { scans: Some(scans), ..Self::of(folder)? })
+    }
+
     fn read(folder: &Folder) -> Result<Self, BackupError> {
         let (mut of_scrub, mut obstacles, mut unreadable) = (Vec::new(), Vec::new(), Vec::new());
         let (listed, scrubbed) = (manifest::list(folder)?, noting(folder.record(), &mut of_scrub)?);
@@ -134,22 +148,32 @@ impl Inventory {
         }
         noting(generation::highest_claim(folder), &mut obstacles)?;
         noting(folder.record::<Policy>(), &mut unreadable)?;
-        noting(folder.record::<Lineage>(), &mut unreadable)?;
+        let continues = match noting(folder.record::<Lineage>(), &mut unreadable)? {
+            Some(Lineage { after, .. }) if backups.is_empty() => {
+                let segments = archive::segments(folder, super::lineage::generation_of(folder)?)?;
+                segments.first().is_none_or(|first| first.from <= after + 1)
+            }
+            _ => false,
+        };
         let mut pulled = Vec::new();
         for name in folder.medium().names(folder.path())? {
             pulled.extend(noting(Pulled::read(folder, &name), &mut unreadable)?.map(|one| (name, one)));
         }
-        let ledger = damage.of_ledger(folder).map(|path| format!("{} is damaged", path.display()));
-        let newest = backups.last().and_then(|(_, read)| read.as_ref().ok());
+        let mut ledger = damage.of_ledger(folder).map(|path| format!("{} is damaged", path.display()));
+        let (mut files_to, mut scans_lost) = (0, None);
+        if let Some((newest, _)) = backups.iter().rev().find_map(|(_, read)| read.as_ref().ok()) {
+            (files_to, scans_lost) = noting(scans::coverage(folder, newest.index), &mut unreadable)?;
+            scans_lost = scans_lost.or(noting(sample::loss(folder, newest), &mut unreadable)?);
+            ledger = ledger.or(noting(ledger::gap(folder, newest, newest.index, 0), &mut obstacles)?);
+        }
         Ok(Self {
-            scans_lost: noting(
-                newest.map_or(Ok(None), |(manifest, _)| sample::loss(folder, manifest)),
-                &mut unreadable,
-            )?,
+            scans_lost,
+            scans: None,
+            continues,
             renamed: folder.renamed_backup()?,
             backups,
             archives,
-            files_to: noting(follow::reached(folder), &mut unreadable)?,
+            files_to,
             obstacle: obstacles.pop().or(ledger),
             scrubbed,
             rehearsed: noting(folder.record(), &mut unreadable)?,

@@ -92,8 +92,10 @@ impl<'a> Known<'a> {
         let file = work.join(FILES[usize::from(folder.medium().is_bucket())]);
         // If the known damage is unreadable, every object is read again.
         let scrubbed = folder.record();
+        // A failed verification does not say which object is damaged.
+        let is_suspect = scrubbed.is_err() || super::damage::is_newest_marked(folder)?;
         Ok(Self {
-            before: ledger::read(&file).ok().flatten().filter(|_| scrubbed.is_ok()).unwrap_or_default(),
+            before: ledger::read(&file).ok().flatten().filter(|_| !is_suspect).unwrap_or_default(),
             now: BTreeMap::new(),
             objects: folder.medium().stats(&folder.objects())?,
             scrubbed: scrubbed.ok().flatten().unwrap_or_default(),

@@ -13,7 +13,7 @@
 //! A file never changes. Nodes write without a lock, and ranges may overlap.
 
 use super::{
-    BackupError,
+    BackupError, archive,
     manifest::Manifest,
     medium::Medium,
     target::{Folder, Record, Target, make_folder, names, remove, sync_folder},
@@ -198,13 +198,16 @@ impl Record for End {
     const FILE: &'static str = "erased.json";
 }
 
-/// Records how far the ledger of a cluster with backups reaches. It replaces an unreadable record.
+/// Records how far the ledger of a cluster with backups or an archive reaches. It replaces an unreadable record.
 pub fn note_end(folder: &Folder, reached: u64) -> Result<(), BackupError> {
     let is_due = folder.record().map_or(true, |known| known.map_or(0, |End(index)| index) < reached);
-    if is_due && !folder.backup_ids()?.is_empty() { folder.put_record(&End(reached)) } else { Ok(()) }
+    let is_restorable = || {
+        Ok::<_, BackupError>(!folder.backup_ids()?.is_empty() || !archive::generations(folder)?.is_empty())
+    };
+    if is_due && is_restorable()? { folder.put_record(&End(reached)) } else { Ok(()) }
 }
 
-/// Describes the erasures that a backup's ledger has lost. Of its own cluster, only those after the index `known` count, and one is at `last`.
+/// Describes the erasures that the ledger of a backup's family has lost. Of the cluster of `folder`, only those after the index `known` count, and one is at `last`.
 pub(super) fn gap(
     folder: &Folder,
     backup: &Manifest,
@@ -218,9 +221,9 @@ pub(super) fn gap(
         .names(&ledger.folder)?
         .iter()
         .filter_map(|name| Uuid::try_parse(name).ok())
-        .chain([backup.cluster])
+        .chain([folder.cluster])
     {
-        let (mut reached, last) = if one == backup.cluster { (known, last) } else { (0, 0) };
+        let (mut reached, last) = if one == folder.cluster { (known, last) } else { (0, 0) };
         let last = match target.folder(one).record() {
             Err(error @ BackupError::Damaged { .. }) => return Ok(Some(error.to_string())),
             end => end?.map_or(last, |End(index)| index.max(last)),
@@ -339,14 +342,18 @@ impl Pending {
         !matches!(self.directory.join(UNVERIFIED).try_exists(), Ok(false))
     }
 
-    pub fn set_unverified(&self, is_unverified: bool) -> Result<(), BackupError> {
+    /// Returns the id of the backup that is yet to be verified. Version 0.4.0 has left it empty.
+    pub fn unverified_backup(&self) -> String {
+        std::fs::read_to_string(self.directory.join(UNVERIFIED)).unwrap_or_default()
+    }
+
+    /// Records the id of the backup whose rows the node has to check, or that they are verified.
+    pub fn set_unverified(&self, backup: Option<&str>) -> Result<(), BackupError> {
         let path = self.directory.join(UNVERIFIED);
-        if is_unverified {
-            std::fs::write(&path, []).map_err(BackupError::io(&path))?
-        } else {
-            remove(&path)?
+        match backup {
+            Some(id) => Medium::Directory.write(&path, id.as_bytes()),
+            None => remove(&path).and_then(|()| sync_folder(&self.directory)),
         }
-        sync_folder(&self.directory)
     }
 
     /// Returns the names of the files for [`Pending::records`].

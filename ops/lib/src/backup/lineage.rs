@@ -1,5 +1,5 @@
 //! Which cluster replaces which. A restore, a recovery and a promotion record that in the new data directory, and its node
-//! repeats the record in its folder on each target before it takes a backup there.
+//! repeats the record in its folder on each target before it archives anything there.
 //!
 //! ```text
 //! lineage.json   the cluster that this one continues, and after which entry
@@ -9,8 +9,11 @@
 //! Each file counts by being there, so damage changes no verdict. Earlier releases ignore both, and write neither.
 
 use super::{
-    BackupError, manifest,
+    BackupError, archive,
+    manifest::{self, Manifest},
     medium::Medium,
+    restore::Until,
+    route::Route,
     target::{Folder, Record, Target},
 };
 use serde::{Deserialize, Serialize};
@@ -124,4 +127,44 @@ pub fn successors(from: &Folder, genesis: &str, generation: u64) -> Result<Vec<S
         }
     }
     Ok(found)
+}
+
+/// Returns the latest generation of which a folder has a backup or an archive, or 0.
+pub(super) fn generation_of(folder: &Folder) -> Result<u64, BackupError> {
+    let backups = manifest::readable(folder)?.into_iter().map(|one| one.generation);
+    Ok(backups.chain(archive::generations(folder)?).max().unwrap_or(0))
+}
+
+/// A cluster of the same family that has stored work of a later generation.
+pub struct Later {
+    pub folder: Folder,
+    pub generation: u64,
+}
+
+/// Returns the clusters that descend from the founding `genesis` and came after `generation`, oldest first. It omits
+/// rehearsals, and includes a cluster of which that cannot be told.
+pub fn later(from: &Folder, genesis: &str, generation: u64) -> Result<Vec<Later>, BackupError> {
+    let (target, mut found) = (Target::of(from), Vec::new());
+    for cluster in target.clusters()?.into_iter().filter(|cluster| *cluster != from.cluster) {
+        let folder = target.folder(cluster);
+        let own = generation_of(&folder)?;
+        let is_unknown = own == 0 && !folder.backup_ids()?.is_empty();
+        let is_foreign = match Route::choose(&folder, None, Until::End) {
+            Err(error) if error.is_of_bucket() => return Err(error),
+            route => route.is_ok_and(|route| route.backup.genesis != genesis),
+        };
+        if (own > generation || is_unknown) && !is_foreign && !folder.is_rehearsal()? {
+            found.push(Later { folder, generation: own });
+        }
+    }
+    found.sort_by_key(|one| one.generation);
+    Ok(found)
+}
+
+/// Returns the newest cluster if it has only an archive so far, so that a restore of it needs this folder's backups.
+pub(super) fn dependent(from: &Folder, newest: &Manifest) -> Result<Option<Uuid>, BackupError> {
+    let Some(Later { folder, .. }) = later(from, &newest.genesis, newest.generation)?.pop() else {
+        return Ok(None);
+    };
+    Ok(folder.backup_ids()?.is_empty().then_some(folder.cluster))
 }

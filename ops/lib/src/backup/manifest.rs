@@ -4,17 +4,22 @@
 use super::{BackupError, format_time, target::Folder};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use std::path::Path;
+use std::{collections::BTreeMap, path::Path};
 use uuid::Uuid;
 
-/// The newest manifest format that this binary writes and reads. It says that the indexes of files may have lists.
-pub const FORMAT: u32 = 3;
+/// The newest manifest format that this binary writes and reads. It counts the backup's scans, and says that later ones
+/// are in lists that cover the log.
+pub const FORMAT: u32 = 4;
+/// The format of feature level 11. It says that an index of scans may have later entries in files beside it.
+pub const FORMAT_WITH_APPENDS: u32 = 3;
 /// The format of feature levels 9 and 10 for a manifest without a digest.
 pub const FORMAT_WITHOUT_LISTS: u32 = 2;
 /// The format of earlier releases, which differs only in always having a digest. Below feature level 11, a manifest with a digest uses it.
 pub const FORMAT_WITH_DIGEST: u32 = 1;
 pub const FILE: &str = "manifest.json";
 pub const SUM: &str = "manifest.sha256";
+/// The file beside the manifest in which a verification or a rehearsal says why the backup does not restore.
+pub const DAMAGED: &str = "damaged.txt";
 /// Marks the files of the audit trail among [`Manifest::software`]. Older releases refuse a manifest with another
 /// list, but they verify and retain every file of this one.
 pub const TRAIL_PREFIX: &str = "audit-trail.";
@@ -97,6 +102,9 @@ pub struct Manifest {
     pub database: Vec<FileEntry>,
     /// The program and settings files included in the backup, and the files of the audit trail.
     pub software: Vec<FileEntry>,
+    /// The number of scans and forms that the backup has recorded in each partition's index, from format 4.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub scans: BTreeMap<u8, usize>,
     /// The total size of the files that this backup added to the target.
     pub new_bytes: u64,
     pub seconds: f64,
@@ -142,6 +150,12 @@ impl Manifest {
             format_time(created_ms).chars().take(19).filter(|c| c.is_ascii_digit()).collect();
         let (day, time) = digits.split_at(digits.len().min(8));
         format!("{day}T{time}Z-{index}")
+    }
+
+    /// Returns the time of creation that an id states, to the second.
+    pub(super) fn created_ms_of(id: &str) -> Option<i64> {
+        let time = jiff::civil::DateTime::strptime("%Y%m%dT%H%M%S", id.split_once('Z')?.0).ok()?;
+        Some(jiff::tz::Offset::UTC.to_timestamp(time).ok()?.as_millisecond())
     }
 
     /// Returns true if a name has the form that [`Self::id_of`] gives.

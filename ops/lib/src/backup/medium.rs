@@ -8,7 +8,7 @@ use super::{
     objects::SyncingFile,
     target::{self, make_folder, sync_folder},
 };
-use okno_bucket::{Bucket, BucketError, Condition, Upload};
+use okno_bucket::{Bucket, BucketError, Upload};
 use serde::{Serialize, de::DeserializeOwned};
 use std::{
     collections::BTreeMap,
@@ -21,6 +21,8 @@ use std::{
 use uuid::Uuid;
 
 const JSON_BYTES_MAX: u64 = 1024 * 1024;
+/// The time without a write after which a temporary file counts as abandoned.
+const ABANDONED_AFTER_MS: i64 = 3_600_000;
 
 #[derive(Debug, Clone)]
 pub enum Medium {
@@ -100,6 +102,53 @@ pub(super) fn create_new(path: &Path) -> io::Result<File> {
     let file = File::create_new(path)?;
     give_to_owner(path, |user, group| fchown(&file, user, group));
     Ok(file)
+}
+
+/// Returns a path for a temporary file in `folder` that no other writer uses.
+pub(super) fn temporary_in(folder: &Path) -> PathBuf {
+    folder.join(format!(".{}", Uuid::new_v4()))
+}
+
+/// Returns true for a name that [`temporary_in`] gives.
+pub(super) fn is_temporary(name: &str) -> bool {
+    name.strip_prefix('.').is_some_and(|name| Uuid::try_parse(name).is_ok())
+}
+
+/// Creates a small file in an existing folder atomically, unless it exists. A power cut may lose it or its content.
+pub(super) fn create_unsynced(path: &Path, bytes: &[u8]) -> Result<bool, BackupError> {
+    let temporary = Temporary(temporary_in(parent(path)));
+    create_new(&temporary.0).and_then(|mut file| file.write_all(bytes)).map_err(BackupError::io(path))?;
+    temporary.link(path)
+}
+
+/// The path of a temporary file or folder, which is removed on drop if it is still there.
+pub(super) struct Temporary(pub PathBuf);
+
+impl Temporary {
+    /// Gives the file a second name. Returns false if that name is taken.
+    fn link(&self, path: &Path) -> Result<bool, BackupError> {
+        let linked = match fs::hard_link(&self.0, path) {
+            // Some network file systems have no hard links. There, an empty file reserves the name.
+            Err(error) if !matches!(error.kind(), io::ErrorKind::AlreadyExists | io::ErrorKind::NotFound) => {
+                create_new(path)
+                    .and_then(|_| fs::rename(&self.0, path).inspect_err(|_| drop(fs::remove_file(path))))
+            }
+            linked => linked,
+        };
+        match linked {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
+            other => other.map(|()| true).map_err(BackupError::io(path)),
+        }
+    }
+}
+
+impl Drop for Temporary {
+    fn drop(&mut self) {
+        // What stays is removed by its age.
+        if let Err(error) = target::remove(&self.0) {
+            tracing::debug!(%error, "a temporary file stays");
+        }
+    }
 }
 
 impl Medium {
@@ -222,39 +271,40 @@ impl Medium {
 
     /// Writes or replaces a small file atomically and durably. Its folder must exist.
     pub fn write(&self, path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let mut staged = self.stage(&path.with_file_name(format!(".{name}.new")), path)?;
-        staged.write_all(bytes).map_err(BackupError::io(path))?;
-        staged.sync()?;
-        staged.commit()
+        self.staged(path, bytes)?.commit()
     }
 
     /// Creates a small file, and its folder, atomically and durably. Returns false, and changes nothing, if the file
     /// already exists.
     pub fn create(&self, path: &Path, bytes: &[u8]) -> Result<bool, BackupError> {
-        if let Self::Bucket(bucket) = self {
-            return match bucket.put(&key(bucket, path), bytes.to_vec(), Condition::Absent) {
-                Err(BucketError::Conflict) => Ok(false),
-                other => other.map(|_| true).map_err(BackupError::bucket(path)),
-            };
+        self.make_folder(parent(path))?;
+        self.staged(path, bytes)?.commit_new()
+    }
+
+    fn staged(&self, path: &Path, bytes: &[u8]) -> Result<Staged, BackupError> {
+        let mut staged = self.stage(parent(path), path)?;
+        staged.write_all(bytes).map_err(BackupError::io(path))?;
+        staged.sync()?;
+        Ok(staged)
+    }
+
+    /// Removes the abandoned temporary files of a folder.
+    pub(super) fn remove_abandoned(
+        &self,
+        folder: &Path,
+        is_temporary: impl Fn(&str) -> bool,
+    ) -> Result<(), BackupError> {
+        if self.is_bucket() {
+            return Ok(());
         }
-        make_folders(parent(path))?;
-        let temporary = path.with_file_name(format!(".{}", Uuid::new_v4()));
-        let mut file = create_new(&temporary).map_err(BackupError::io(&temporary))?;
-        let written = file.write_all(bytes).and_then(|()| file.sync_all());
-        let linked = written.and_then(|()| match fs::hard_link(&temporary, path) {
-            // Some network file systems do not support hard links.
-            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
-                create_new(path).and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all()))
+        for path in self.names(folder)?.iter().filter(|name| is_temporary(name)).map(|name| folder.join(name))
+        {
+            let age_ms = metadata(&path)?.map_or(0, |found| super::now_ms() - Stat::of(&found).modified_ms);
+            if age_ms > ABANDONED_AFTER_MS {
+                target::remove(&path)?;
             }
-            linked => linked,
-        });
-        fs::remove_file(&temporary).map_err(BackupError::io(&temporary))?;
-        match linked {
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
-            Err(source) => Err(BackupError::Io { path: path.to_owned(), source }),
-            Ok(()) => sync_folder(parent(path)).map(|()| true),
         }
+        Ok(())
     }
 
     /// Creates an empty file and its folder. A power cut may lose it.
@@ -269,13 +319,13 @@ impl Medium {
         }
     }
 
-    /// Begins to write the file `path`. A directory collects the bytes in the file `temporary`.
-    pub fn stage(&self, temporary: &Path, path: &Path) -> Result<Staged, BackupError> {
+    /// Begins to write the file `path`. A directory collects the bytes in a temporary file in the folder `work`.
+    pub fn stage(&self, work: &Path, path: &Path) -> Result<Staged, BackupError> {
         let sink = match self {
             Self::Directory => {
-                target::remove(temporary)?;
-                let file = create_new(temporary).map_err(BackupError::io(temporary))?;
-                Sink::File(SyncingFile::new(file), temporary.to_owned())
+                let temporary = Temporary(temporary_in(work));
+                let file = create_new(&temporary.0).map_err(BackupError::io(path))?;
+                Sink::File(SyncingFile::new(file), temporary)
             }
             Self::Bucket(bucket) => Sink::Upload(bucket.upload(&key(bucket, path))),
         };
@@ -294,14 +344,14 @@ impl Medium {
     }
 }
 
-/// A file that is being written. It is not visible under its name until it is committed.
+/// A file that is being written. It is not visible under its name until it is committed, and is discarded on drop.
 pub struct Staged {
     sink: Sink,
     path: PathBuf,
 }
 
 enum Sink {
-    File(SyncingFile, PathBuf),
+    File(SyncingFile, Temporary),
     Upload(Upload),
 }
 
@@ -309,7 +359,7 @@ impl Staged {
     /// Makes the written bytes durable in a directory. Call it before [`Staged::commit`].
     pub fn sync(&self) -> Result<(), BackupError> {
         match &self.sink {
-            Sink::File(file, temporary) => file.sync().map_err(BackupError::io(temporary)),
+            Sink::File(file, temporary) => file.sync().map_err(BackupError::io(&temporary.0)),
             Sink::Upload(_) => Ok(()),
         }
     }
@@ -319,6 +369,21 @@ impl Staged {
         Self::commit_all(vec![self])
     }
 
+    /// Gives the file its name durably, unless a file has that name. Returns false in that case, and that file is durable then.
+    pub fn commit_new(self) -> Result<bool, BackupError> {
+        let Self { sink, path } = self;
+        match sink {
+            Sink::File(file, temporary) => {
+                drop(file);
+                make_folders_for(&temporary, &path)?;
+                let is_new = temporary.link(&path)?;
+                drop(temporary);
+                sync_folder(parent(&path)).map(|()| is_new)
+            }
+            Sink::Upload(upload) => upload.finish_new().map_err(BackupError::bucket(&path)),
+        }
+    }
+
     /// Commits files of one folder, which is synced only once.
     pub fn commit_all(files: Vec<Self>) -> Result<(), BackupError> {
         let mut folder = None;
@@ -326,10 +391,8 @@ impl Staged {
             match sink {
                 Sink::File(file, temporary) => {
                     drop(file);
-                    // If the medium has gone, so has the temporary file, and no folder may be created.
-                    temporary.metadata().map_err(BackupError::io(&temporary))?;
-                    make_folders(parent(&path))?;
-                    fs::rename(&temporary, &path).map_err(BackupError::io(&path))?;
+                    make_folders_for(&temporary, &path)?;
+                    fs::rename(&temporary.0, &path).map_err(BackupError::io(&path))?;
                     folder = Some(parent(&path).to_owned());
                 }
                 Sink::Upload(upload) => upload.finish().map_err(BackupError::bucket(&path))?,
@@ -337,13 +400,12 @@ impl Staged {
         }
         folder.map_or(Ok(()), |folder| sync_folder(&folder))
     }
+}
 
-    pub fn discard(self) -> Result<(), BackupError> {
-        match self.sink {
-            Sink::File(_, temporary) => target::remove(&temporary),
-            Sink::Upload(_) => Ok(()),
-        }
-    }
+fn make_folders_for(temporary: &Temporary, path: &Path) -> Result<(), BackupError> {
+    // If the medium has gone, so has the temporary file, and no folder may be created.
+    temporary.0.metadata().map_err(BackupError::io(&temporary.0))?;
+    make_folders(parent(path))
 }
 
 impl Write for Staged {

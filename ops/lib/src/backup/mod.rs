@@ -3,7 +3,7 @@
 //!
 //! - [`target`]: the layout of a backup target.
 //! - [`medium`]: reading and writing a target, which is a directory or a bucket.
-//! - `lock`: the locks that admit one writer.
+//! - `lock`: the locks that admit one writer of backups; each is a `lease`.
 //! - [`manifest`]: the description of one backup.
 //! - [`crypt`]: encryption in the age format.
 //! - [`throttle`]: I/O rate limiting.
@@ -19,7 +19,9 @@
 //! - [`retention`]: deciding what to delete.
 //! - [`verify`]: a full check of one backup.
 //! - [`scrub`]: a periodic check of all stored bytes that needs no key.
+//! - [`damage`]: remembering that a backup failed a verification or a rehearsal.
 //! - [`restore`]: creating the data directories of a new cluster; [`member`] is its last step.
+//! - [`route`]: the backup and the archives that lead to a moment; [`outlook`]: where a restore would end.
 //! - [`dropped`]: the history that a restore to an earlier moment leaves behind.
 //! - [`generation`]: numbering the clusters that share a history; [`lineage`]: which of them replaces which.
 //! - [`ledger`]: the erased records, which a restored cluster erases again.
@@ -33,12 +35,14 @@
 pub mod archive;
 pub mod coverage;
 pub mod crypt;
+pub mod damage;
 pub mod dropped;
 pub mod files;
 pub mod fork;
 pub mod generation;
 pub mod inventory;
 mod known;
+mod lease;
 pub mod ledger;
 pub mod lineage;
 mod lock;
@@ -46,15 +50,19 @@ pub mod manifest;
 pub mod medium;
 pub mod member;
 pub mod objects;
+pub mod outlook;
 mod planted;
 pub mod pull;
 pub mod rehearsal;
 pub mod restore;
 pub mod retention;
+pub mod route;
 pub mod scrub;
 pub mod settings;
 pub mod sidecar;
 pub mod software;
+#[cfg_attr(test, path = "tests/system.rs")]
+mod system;
 pub mod take;
 pub mod target;
 pub mod tasks;

@@ -118,7 +118,12 @@ pub struct Progress<'a> {
     pub total: u64,
 }
 
-impl Progress<'_> {
+impl<'a> Progress<'a> {
+    /// `rate` is the limit in bytes per second; 0 means unlimited.
+    pub fn new(observer: &'a dyn Observer, rate: u64, phase: Phase) -> Self {
+        Self { observer, throttle: Throttle::new(rate), phase, done: 0, total: 0 }
+    }
+
     pub fn advance(&mut self, bytes: usize) {
         self.done += bytes as u64;
         self.observer.progress(self.phase, self.done, self.total);
@@ -207,7 +212,7 @@ impl StoredForms {
 /// it was written.
 pub fn store(
     folder: &Folder,
-    lock: &mut WorkLock,
+    lock: &WorkLock,
     recipients: &Recipients,
     stored: &StoredForms,
     file: (&str, &Path),
@@ -227,7 +232,7 @@ pub fn store(
         return Ok((FileEntry { name: name.to_owned(), size, sha256, stored_size, stored_sha256 }, false));
     }
     let io = BackupError::io(&location);
-    let staged = folder.medium().stage(&lock.temporary(), &location)?;
+    let staged = folder.stage(&location)?;
     let mut seal = recipients.seal(HashingWriter::new(staged)).map_err(&io)?;
     let mut again = (Context::new(&SHA256), 0);
     let opened = File::open(source).map_err(BackupError::io(source))?;

@@ -13,6 +13,15 @@ pub(crate) enum Planted {
     SegmentIsUnchecked,
     UnreadableIsAbsent,
     CopyTrustsSize,
+    /// Only rank 0 writes the archives.
+    NobodyStandsIn,
+    LostListIsUnnoticed,
+    /// A damaged backup is never pruned.
+    DamageIsKept,
+    /// A lease keeps nobody away, as a lock that is local to its host.
+    LeaseIsLocal,
+    /// A restore reviews only the cluster that it restores.
+    LaterClustersAreIgnored,
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@
 
 use super::{
     BackupError, BackupSection, Observer, Phase, archive,
-    files::{follow, maintenance, sample::Sample},
+    files::{self, inventory::Scans, lists::Mark, pull::Coverage, sample::Sample},
     format_time, generation,
     inventory::Inventory,
     ledger,
@@ -23,7 +23,6 @@ use super::{
     sidecar::Sidecars,
     take,
     target::{Folder, Record, Target, Work, WorkLock},
-    throttle::Throttle,
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -112,6 +111,22 @@ pub(super) struct Puller<'a> {
     checked: BTreeMap<PathBuf, StoredForm>,
 }
 
+/// What a pull has found out about one folder before it changes the copy.
+struct Round<'a> {
+    source: &'a Folder,
+    copy: &'a Folder,
+    lock: &'a WorkLock,
+    /// The first entry that the copy is to restore.
+    oldest: u64,
+    /// The source's backups, and (`new`) those of them that the copy needs.
+    listed: Vec<Manifest>,
+    new: Vec<Manifest>,
+    found: Inventory,
+    arrivals: Arrivals,
+    is_first: bool,
+    coverage: Coverage,
+}
+
 /// Brings the copy `to` up to date with `from`.
 pub fn pull(
     from: &Target,
@@ -119,7 +134,7 @@ pub fn pull(
     options: &Options,
     observer: &dyn Observer,
 ) -> Result<Outcome, BackupError> {
-    let progress = Progress { observer, throttle: Throttle::new(0), phase: Phase::Store, done: 0, total: 0 };
+    let progress = Progress::new(observer, 0, Phase::Store);
     let mut puller =
         Puller { from, to, options, progress, outcome: Outcome::default(), checked: BTreeMap::new() };
     for cluster in to.clusters()? {
@@ -178,7 +193,7 @@ impl Puller<'_> {
         let (from, to, options) = (self.from, self.to, self.options);
         let latest = to.latest()?;
         for folder in &latest {
-            let found = Inventory::of(folder)?;
+            let found = Inventory::listed(folder, self.progress.observer)?;
             found.loss(0).into_iter().for_each(|loss| self.problem(loss));
             found.obstacle.iter().chain(&found.unreadable).for_each(|what| self.problem(what.clone()));
             let is_stale = |newest: &&Manifest| {
@@ -190,7 +205,8 @@ impl Puller<'_> {
             if options.before_ms.is_none() && !from.clusters()?.contains(&folder.cluster) {
                 self.problem(format!("the source has lost the folder of cluster {}", folder.cluster));
             } else if options.before_ms.is_none()
-                && let Some(loss) = Inventory::of(&from.folder(folder.cluster))?.loss(0)
+                && let Some(loss) =
+                    Inventory::listed(&from.folder(folder.cluster), self.progress.observer)?.loss(0)
             {
                 self.problem(format!("on the source, {loss}"));
             }
@@ -266,19 +282,19 @@ impl Puller<'_> {
     pub(super) fn copy(
         &mut self,
         source: &Path,
-        lock: &mut WorkLock,
+        copy: &Folder,
         is_right: impl FnOnce(&StoredForm) -> bool,
     ) -> Result<Option<StoredForm>, BackupError> {
         self.progress.observer.step("pull")?;
         let place = self.place_in_copy(source);
         let Some((_, file)) = self.from.medium().open(source)? else { return Ok(None) };
-        let mut staged = HashingWriter::new(self.to.medium().stage(&lock.temporary(), &place)?);
+        let mut staged = HashingWriter::new(copy.stage(&place)?);
         objects::copy(file, &mut staged, &mut self.progress)
             .map_err(|error| error.into_error(source, &place))?;
         let form = (staged.bytes, objects::sum(staged.hash));
         if !is_right(&form) {
             self.problem(format!("{} is damaged, and was not copied", source.display()));
-            return staged.into.discard().map(|()| None);
+            return Ok(None);
         }
         staged.into.sync()?;
         staged.into.commit()?;
@@ -320,7 +336,11 @@ impl Puller<'_> {
     }
 
     fn folder(&mut self, source: &Folder, copy: &Folder) -> Result<(), BackupError> {
-        let mut arrivals: Arrivals = copy.record()?.unwrap_or_default();
+        let arrivals: Arrivals = copy.record()?.unwrap_or_default();
+        // The marks and the lists come first, because a backup that has deleted lists is on the source by then.
+        let marks = [Mark::Lists, Mark::Indexes].map(|mark| (mark, self.noting(mark.read(source))));
+        let mut scans = Scans::open(source)?;
+        let lists = scans.lists.sound.clone();
         let (listed, is_first) = (manifest::readable(source)?, arrivals.0.is_empty());
         let (found, mut new) = (Inventory::of(copy)?, Vec::new());
         let present = |id: &str| found.backups.iter().find(|(own, _)| own == id).map(|(_, read)| read);
@@ -335,10 +355,41 @@ impl Puller<'_> {
                 new.push(backup.clone());
             }
         }
+        let held = manifest::readable(copy)?;
+        // Before its first backup, a restored cluster's archive continues its predecessor's.
+        let continues = if listed.is_empty() { source.record::<Lineage>().unwrap_or_default() } else { None };
+        let oldest = held.iter().chain(&new).map(|one| one.index).min();
+        let Some(oldest) = oldest.or(continues.map(|lineage| lineage.after)) else { return Ok(()) };
+        let lock = copy.lock_exclusive(Work::Backup, &format!("a pull, process {}", std::process::id()))?;
+        let observer = lock.renewing(self.progress.observer);
+        let mut puller = Puller {
+            progress: Progress { done: self.progress.done, ..Progress::new(&observer, 0, Phase::Store) },
+            outcome: std::mem::take(&mut self.outcome),
+            checked: BTreeMap::new(),
+            ..*self
+        };
+        let round = Round {
+            source,
+            copy,
+            lock: &lock,
+            oldest,
+            listed,
+            new,
+            found,
+            arrivals,
+            is_first,
+            coverage: Coverage { marks, lists },
+        };
+        let done = puller.round(round, &mut scans);
+        (self.outcome, self.progress.done) = (puller.outcome, puller.progress.done);
+        done
+    }
+
+    /// Copies what is new in one folder, heals it and prunes it. Every step renews the copy's lock.
+    fn round(&mut self, round: Round<'_>, scans: &mut Scans<'_>) -> Result<(), BackupError> {
+        let Round { source, copy, lock, oldest, listed, new, found, mut arrivals, is_first, coverage } =
+            round;
         let mut held = manifest::readable(copy)?;
-        let Some(oldest) = held.iter().chain(&new).map(|one| one.index).min() else { return Ok(()) };
-        let mut lock =
-            copy.lock_exclusive(Work::Backup, &format!("a pull, process {}", std::process::id()))?;
         // A later mark could be forged to disown the real cluster's backups.
         if is_first && held.is_empty() && source.is_rehearsal()? {
             lineage::mark_rehearsal(copy.medium(), copy.path())?;
@@ -351,26 +402,18 @@ impl Puller<'_> {
         }
         let mut archived = 0;
         for generation in archive::generations(source)? {
-            self.archive(source, copy, (generation, oldest), &mut lock)?;
+            self.archive(source, copy, (generation, oldest))?;
             archived = archive::last_segment(copy, generation, 0)?.map_or(archived, |last| last.to);
         }
-        let reached = self.noting(follow::reached(source)).min(archived);
-        maintenance::pull(
-            source,
-            copy,
-            (oldest, reached),
-            !new.is_empty() || found.scans_lost.is_some(),
-            self,
-            &mut lock,
-        )?;
+        files::pull::files(scans, copy, oldest, self)?;
         let (forms, mut has_arrived) = (StoredForms::of(&listed), false);
         for mut backup in new {
-            if self.objects(source, copy, &mut backup, (&forms, &mut StoredForms::of(&held)), &mut lock)? {
-                if present(&backup.id).is_some() {
+            if self.objects(source, copy, &mut backup, (&forms, &mut StoredForms::of(&held)))? {
+                if found.backups.iter().any(|(own, _)| *own == backup.id) {
                     copy.remove_backup(&backup.id)?;
                     self.healed(true);
                 }
-                take::publish(copy, &mut lock, &backup, self.progress.observer)?;
+                take::publish(copy, lock, &backup, self.progress.observer)?;
                 // Only the first pull believes the dates, since all its backups arrive at once.
                 let now_ms = self.options.now_ms;
                 arrivals.0.entry(backup.id.clone()).or_insert(if is_first {
@@ -383,9 +426,10 @@ impl Puller<'_> {
                 has_arrived = true;
             }
         }
+        coverage.write(copy, archived)?;
         // A new backup may have brought other forms, and the manifests that name the damaged files.
         let found = if has_arrived { Inventory::of(copy)? } else { found };
-        self.heal(source, copy, &found, &mut lock)?;
+        self.heal(source, copy, &found)?;
         if let Some(own) = manifest::readable(copy)?.pop() {
             ledger::note_end(
                 copy,
@@ -403,10 +447,9 @@ impl Puller<'_> {
         arrivals.0.retain(|id, _| listed.iter().chain(&held).any(|one| one.id == *id));
         copy.put_record(&arrivals)?;
         let Options { policy, now_ms, .. } = self.options;
-        let choose = |usable: &[&Manifest]| {
-            let dated = usable
-                .iter()
-                .map(|one| (one.id.clone(), arrivals.0.get(&one.id).copied().unwrap_or(*now_ms)));
+        let choose = |backups: &[(String, i64)]| {
+            let dated =
+                backups.iter().map(|(id, _)| (id.clone(), arrivals.0.get(id).copied().unwrap_or(*now_ms)));
             let mut dated = Vec::from_iter(dated);
             dated.sort_by_key(|(_, at_ms)| *at_ms);
             // No number of forged backups displaces one of the last days.
@@ -415,18 +458,12 @@ impl Puller<'_> {
         };
         self.outcome
             .pruned
-            .extend(retention::prune_by(copy, &lock, choose, false, self.progress.observer)?.backups);
+            .extend(retention::prune_by(copy, lock, choose, false, self.progress.observer)?.backups);
         Ok(())
     }
 
     /// Fetches the damaged and missing objects, and the damaged segments, in the forms that the copy has recorded.
-    fn heal(
-        &mut self,
-        source: &Folder,
-        copy: &Folder,
-        found: &Inventory,
-        lock: &mut WorkLock,
-    ) -> Result<(), BackupError> {
+    fn heal(&mut self, source: &Folder, copy: &Folder, found: &Inventory) -> Result<(), BackupError> {
         let held = StoredForms::of(found.readable().map(|(backup, _)| backup));
         let (sizes, mut seen) = (copy.medium().sizes(&copy.objects())?, BTreeSet::new());
         for (backup, _) in found.readable().filter(|_| !planted::is(Planted::CopyTrustsSize)) {
@@ -438,7 +475,7 @@ impl Puller<'_> {
                 let is_suspect = forms.iter().all(|form| sizes.get(&to) != Some(&form.0))
                     || found.scrubbed.as_ref().is_some_and(|scrub| scrub.suspects(copy, &to));
                 if is_suspect && seen.insert(to.clone()) && self.sound_form(copy, &to, forms)?.is_none() {
-                    let fetched = self.copy(&from, lock, |form| forms.contains(form))?;
+                    let fetched = self.copy(&from, copy, |form| forms.contains(form))?;
                     self.healed(fetched.is_some());
                 }
             }
@@ -447,7 +484,7 @@ impl Puller<'_> {
             let sidecars = Sidecars::list(copy, *generation)?;
             for name in archive.segments.iter().filter(|one| one.is_damaged).map(|one| &one.name) {
                 let path = source.archive(*generation).join(name.text());
-                let fetched = self.copy(&path, lock, |form| form.0 > 0 && sidecars.allow(name, form))?;
+                let fetched = self.copy(&path, copy, |form| form.0 > 0 && sidecars.allow(name, form))?;
                 self.healed(fetched.is_some());
             }
         }
@@ -476,7 +513,6 @@ impl Puller<'_> {
         source: &Folder,
         copy: &Folder,
         (generation, oldest): (u64, u64),
-        lock: &mut WorkLock,
     ) -> Result<(), BackupError> {
         let (sidecars, present) = (
             Sidecars::list(source, generation)?,
@@ -490,7 +526,7 @@ impl Puller<'_> {
             let path = source.archive(generation).join(name.text());
             if !self.is_late(&path)?
                 && let Some(form) =
-                    self.copy(&path, lock, |form| form.0 > 0 && sidecars.allow(&name, form))?
+                    self.copy(&path, copy, |form| form.0 > 0 && sidecars.allow(&name, form))?
                 && let Some(sidecar) = sidecars.of(&name).iter().find(|one| one.describes(&form))
             {
                 sidecar.write(copy, generation)?;
@@ -507,7 +543,6 @@ impl Puller<'_> {
         copy: &Folder,
         backup: &mut Manifest,
         (forms, held): (&StoredForms, &mut StoredForms),
-        lock: &mut WorkLock,
     ) -> Result<bool, BackupError> {
         let (id, set, is_encrypted) = (backup.id.clone(), backup.recipients_name.clone(), backup.encrypted());
         for file in backup.database.iter_mut().chain(&mut backup.software) {
@@ -517,7 +552,7 @@ impl Puller<'_> {
             let mut form =
                 self.sound_form(copy, &to, if recorded.is_empty() { offered } else { recorded })?;
             if form.is_none() {
-                form = self.copy(&from, lock, |form| offered.contains(form))?;
+                form = self.copy(&from, copy, |form| offered.contains(form))?;
                 self.healed(form.is_some() && !recorded.is_empty());
             }
             let Some(form) = form else {

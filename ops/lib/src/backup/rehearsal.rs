@@ -1,13 +1,14 @@
-//! The rehearsal of a restore. It restores the newest moment into a scratch directory, reads a sample of the scans, deletes
+//! The rehearsal of a restore. It restores the newest moment into a scratch directory, looks for all its scans and reads a sample, deletes
 //! everything again, and leaves a receipt on the target, where the nodes find it.
 
 use super::{
-    BackupError, Observer,
+    BackupError, Observer, Phase,
     crypt::Identities,
-    files::maintenance,
+    files,
     member::DATABASE,
     now_ms,
-    restore::{self, Plan, Restored, Until},
+    objects::Progress,
+    restore::{self, Mode, Plan, Restored, Until},
     target::{Folder, Record, remove},
     verify::DbSnapshot,
 };
@@ -70,14 +71,12 @@ pub fn rehearse(
             accept_loss: false,
         };
         let began = Instant::now();
-        let Restored { backup, index, chain, time_ms, .. } = restore::run(&plan, observer, true, None)?;
+        let Restored { backup, index, chain, time_ms, .. } =
+            restore::run_as(&plan, observer, Mode::RecordedRehearsal, None)?;
         let seconds = began.elapsed().as_secs_f64();
-        let scans_read = maintenance::sample(
-            folder,
-            &DbSnapshot::open(&work.join(DATABASE))?.view(),
-            identities,
-            observer,
-        )?;
+        let (end, mut progress) =
+            (DbSnapshot::open(&work.join(DATABASE))?.view(), Progress::new(observer, 0, Phase::Blobs));
+        let scans_read = files::verify::list_and_sample(folder, &end, identities, &mut progress)?.files;
         Ok(Receipt {
             backup,
             index,

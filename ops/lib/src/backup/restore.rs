@@ -10,20 +10,20 @@
 
 use super::{
     BackupError, Observer, Phase,
-    archive::{self, Archived},
     crypt::Identities,
+    damage,
     dropped::{self, Review},
     files::referenced,
     generation,
-    inventory::{Archive, Inventory},
-    ledger::{self, Ledger, Origin, PENDING, Pending},
+    inventory::Inventory,
+    ledger::{Ledger, Origin, PENDING, Pending},
     lineage::{self, Lineage},
-    manifest::{self, Manifest},
     medium::Medium,
     member::{self, NewMember},
     objects::{Progress, StoredForms, fetch},
+    outlook::{self, End, ledger_gap},
+    route::Route,
     target::{Folder, Target, names, remove, rename_durably, sync_folder},
-    throttle::Throttle,
     verify::{
         assemble, check_against_manifest, check_software, digest_beside, low_memory_options, no_genesis,
         open_checked,
@@ -33,7 +33,6 @@ use crate::volume;
 use okno_storage::{
     engine::Engine,
     identity::Member,
-    log::EntryKind,
     rocks::RocksEngine,
     state::{AppliedPosition, StateStore},
 };
@@ -50,8 +49,6 @@ use uuid::Uuid;
 const WORK: &str = "restoring";
 /// The directory of the audit trail in a data directory.
 pub(crate) const TRAIL: &str = "trail";
-/// The number of entries applied per batch.
-const BATCH_ENTRIES: usize = 512;
 
 /// The point up to which the archived log is replayed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -88,7 +85,8 @@ impl std::str::FromStr for Until {
 
 pub struct Plan<'a> {
     pub folder: &'a Folder,
-    /// The id of the backup to start from. `None` picks the newest one that is not later than `until`.
+    /// The id of the backup to start from. `None` picks the newest one that is not later than `until`. It may be a
+    /// predecessor's ([`Route`]).
     pub backup: Option<&'a str>,
     pub until: Until,
     pub identities: &'a Identities,
@@ -155,7 +153,7 @@ pub fn run(
     plan: &Plan<'_>,
     observer: &dyn Observer,
     rehearsal: bool,
-    review: Option<&mut Review<'_>>,
+    review: Option<&mut dyn Review>,
 ) -> Result<Restored, BackupError> {
     run_as(plan, observer, if rehearsal { Mode::Rehearsal } else { Mode::Verified }, review)
 }
@@ -164,8 +162,16 @@ pub fn run(
 pub enum Mode {
     Verified,
     Rehearsal,
+    /// A rehearsal that marks a damaged backup on the target, as a real restore does.
+    RecordedRehearsal,
     /// Checks the hashes of all files, and leaves the rows and the hash chain to the running nodes. The digest is all zeros.
     VerifiedLater,
+}
+
+impl Mode {
+    fn is_rehearsal(self) -> bool {
+        matches!(self, Self::Rehearsal | Self::RecordedRehearsal)
+    }
 }
 
 /// Restores like [`run`], in any mode.
@@ -173,16 +179,22 @@ pub fn run_as(
     plan: &Plan<'_>,
     observer: &dyn Observer,
     mode: Mode,
-    review: Option<&mut Review<'_>>,
+    review: Option<&mut dyn Review>,
 ) -> Result<Restored, BackupError> {
     check_members(plan)?;
     for (_, directory) in &plan.into {
         check_empty(directory)?;
     }
-    let _still = if mode == Mode::Rehearsal { None } else { plan.folder.lock_shared()? };
-    let manifest = choose(plan)?;
+    let mut route = Route::choose(plan.folder, plan.backup, plan.until)?;
+    let lock = if mode.is_rehearsal() { None } else { Some(route.source().lock_shared()?) };
+    if lock.is_some() {
+        // The backup may have been pruned before the lock was held.
+        route = Route::choose(plan.folder, plan.backup, plan.until)?;
+    }
+    let renewing = lock.as_ref().map(|lock| lock.renewing(observer));
+    let observer = renewing.as_ref().map_or(observer, |renewing| renewing as &dyn Observer);
     // What can be told now should not cost hours.
-    ledger_gap(plan, &manifest, if plan.until == Until::Backup { manifest.index } else { u64::MAX }, 0)?;
+    ledger_gap(plan, &route, if plan.until == Until::Backup { route.backup.index } else { u64::MAX }, 0)?;
     let Some((_, first)) = plan.into.first() else {
         return Err(BackupError::Refused("no directory to restore into was named".into()));
     };
@@ -195,15 +207,14 @@ pub fn run_as(
         remove(&directory.join(WORK))?;
     }
     let work = first.join(WORK);
-    let restored = prepare(plan, &manifest, &work, observer, mode).and_then(|restored| {
+    let restored = prepare(plan, &route, &work, observer, mode).and_then(|restored| {
         let last_erasure = review.map_or(Ok(0), |review| {
-            dropped::review(plan, (manifest.generation, restored.index), &work, review, observer)
+            dropped::review((&route, restored.index), &work, plan.identities, review, observer)
         })?;
-        let ledger_gap = ledger_gap(plan, &manifest, restored.index, last_erasure)?;
-        let erasures = finish(plan, &manifest, &restored, &work, observer, mode)?;
+        let ledger_gap = ledger_gap(plan, &route, restored.index, last_erasure)?;
+        let erasures = finish(plan, &route, &restored, &work, observer, mode)?;
         Ok(Restored { erasures, ledger_gap, ..restored })
     });
-    let restored = restored.map_err(|error| with_advice(plan, &manifest, error));
     if restored.is_err() {
         // Clean up on a best-effort basis. A directory without an identity is never taken for a node anyway.
         for (_, directory) in &plan.into {
@@ -215,33 +226,19 @@ pub fn run_as(
     restored
 }
 
-/// Refuses a ledger that has lost erasures which the data at `index` lacks, unless the plan accepts a loss.
-fn ledger_gap(
-    plan: &Plan<'_>,
-    manifest: &Manifest,
-    index: u64,
-    last_erasure: u64,
-) -> Result<Option<String>, BackupError> {
-    match ledger::gap(plan.folder, manifest, index, last_erasure)? {
-        Some(gap) if !plan.accept_loss => Err(BackupError::Refused(format!(
-            "{gap}, so erased people would come back. Copy its files from another target, restore a later moment, or pass --accept-loss and erase them again from the acts"
-        ))),
-        gap => Ok(gap),
-    }
-}
-
 /// Adds to the damage in a backup which older one can take its place.
-fn with_advice(plan: &Plan<'_>, failed: &Manifest, error: BackupError) -> BackupError {
+pub(super) fn with_advice(route: &Route, error: BackupError) -> BackupError {
     let BackupError::Damaged { place, detail } = error else { return error };
-    let is_in_backup = place.starts_with(&*plan.folder.objects().to_string_lossy());
-    let advice = Inventory::of(plan.folder).ok().filter(|_| is_in_backup).and_then(|found| {
-        let older = found.usable().rfind(|one| one.index < failed.index)?;
-        Some(format!("; --backup {} should restore up to {}", older.id, found.reach(older)))
+    let advice = Inventory::of(route.source()).ok().and_then(|found| {
+        let older = found.usable().rfind(|one| one.index < route.backup.index)?;
+        let is_crossing = route.stretch_of(u64::MAX).folder.cluster != older.cluster;
+        let reach = if is_crossing { String::new() } else { format!(" up to {}", found.reach(older)) };
+        Some(format!("; --backup {} should restore{reach}", older.id))
     });
     BackupError::damaged(place, detail + &advice.unwrap_or_default())
 }
 
-fn check_members(plan: &Plan<'_>) -> Result<(), BackupError> {
+pub(super) fn check_members(plan: &Plan<'_>) -> Result<(), BackupError> {
     let refuse = |detail: String| Err(BackupError::Refused(detail));
     if !(1..=5).contains(&plan.members.len()) {
         return refuse(format!("a restored cluster has one to five members, not {}", plan.members.len()));
@@ -269,44 +266,18 @@ fn check_empty(directory: &Path) -> Result<(), BackupError> {
     }
 }
 
-/// Returns the backup named in the plan, or else the newest one that is not later than `until`. An unreadable
-/// newer backup is an error, so that it is never silently skipped.
-fn choose(plan: &Plan<'_>) -> Result<Manifest, BackupError> {
-    if let Some(id) = plan.backup {
-        return Manifest::load(plan.folder, id);
-    }
-    for (id, manifest) in manifest::list(plan.folder)?.into_iter().rev() {
-        if matches!(plan.until, Until::Index(index) if Manifest::order(&id).0 > index) {
-            continue;
-        }
-        let manifest = manifest.map_err(|error| {
-            BackupError::damaged(
-                format!("backup {id}"),
-                format!("{error}; name an older one with --backup to do without it"),
-            )
-        })?;
-        let before = match plan.until {
-            Until::End | Until::Backup | Until::Index(_) => true,
-            Until::Time(ms) => manifest.time_ms <= ms,
-        };
-        if before {
-            return Ok(manifest);
-        }
-    }
-    Err(BackupError::Refused("there is no backup, or none before the moment asked for".into()))
-}
-
-/// Assembles the database in `work`, verifies it, replays the archive up to `until`, and claims a generation.
-fn prepare(
+/// Assembles the backup's database in `work`, and verifies it as far as the mode asks. Returns its digest.
+fn read_backup(
     plan: &Plan<'_>,
-    manifest: &Manifest,
+    route: &Route,
     work: &Path,
     observer: &dyn Observer,
     mode: Mode,
-) -> Result<Restored, BackupError> {
-    assemble(plan.folder, manifest, plan.identities, work, observer)?;
+) -> Result<[u8; 32], BackupError> {
+    let (folder, manifest) = (route.source(), &route.backup);
+    assemble(folder, manifest, plan.identities, work, observer)?;
     if !plan.skip_software {
-        check_software(plan.folder, manifest, plan.identities, observer).map_err(|error| match error {
+        check_software(folder, manifest, plan.identities, observer).map_err(|error| match error {
             BackupError::Damaged { place, detail } => BackupError::damaged(
                 place,
                 format!(
@@ -316,23 +287,32 @@ fn prepare(
             other => other,
         })?;
     }
-    let mut digest = match mode {
-        Mode::VerifiedLater => open_checked(work, manifest).map(|_| [0; 32])?,
-        _ => check_against_manifest(work, manifest, observer)?,
-    };
+    match mode {
+        Mode::VerifiedLater => open_checked(work, manifest).map(|_| [0; 32]),
+        _ => check_against_manifest(work, manifest, observer),
+    }
+}
+
+/// Assembles the database in `work`, verifies it, replays the archive up to `until`, and claims a generation.
+fn prepare(
+    plan: &Plan<'_>,
+    route: &Route,
+    work: &Path,
+    observer: &dyn Observer,
+    mode: Mode,
+) -> Result<Restored, BackupError> {
+    let (manifest, read) = (&route.backup, read_backup(plan, route, work, observer, mode));
+    // Only a whole check can clear a mark.
+    let is_whole = mode != Mode::VerifiedLater && !plan.skip_software;
+    if mode != Mode::Rehearsal && (is_whole || read.is_err()) {
+        damage::note(route.source(), &manifest.id, &read);
+    }
+    let mut digest = read.map_err(|error| with_advice(route, error))?;
     let engine = RocksEngine::open(work, &low_memory_options())?;
     let shared: Arc<dyn Engine> = Arc::new(engine.clone());
     let mut state = StateStore::open(shared, no_genesis())?;
-    // The end is read first, because a running archiver moves it.
-    let end = match Archive::end_of(plan.folder, manifest.generation) {
-        Err(BackupError::Damaged { .. })
-            if plan.accept_loss || matches!(plan.until, Until::Backup | Until::Index(_)) =>
-        {
-            0
-        }
-        end => end?,
-    };
-    let reached = replay(plan, manifest, &mut state, observer)?;
+    let End { archive_ended, lost, .. } =
+        outlook::replay(plan, route, &mut state, |state| state.position().time_ms, observer)?;
     observer.step("digest")?;
     let AppliedPosition { index, term, chain, time_ms, .. } = state.position().clone();
     if index != manifest.index && mode != Mode::VerifiedLater {
@@ -343,46 +323,11 @@ fn prepare(
     let in_bucket = referenced::for_each(&state.reader().view(), |_| blobs += 1)?;
     drop(state);
     engine.flush()?;
-    let archive_ended = match plan.until {
-        Until::Index(requested) if requested < manifest.index => {
-            return Err(BackupError::Refused(format!(
-                "backup {} is later than entry {requested}",
-                manifest.id
-            )));
-        }
-        Until::Time(ms) if ms < manifest.time_ms => {
-            return Err(BackupError::Refused(format!(
-                "backup {} is later than the moment asked for",
-                manifest.id
-            )));
-        }
-        Until::End | Until::Backup => false,
-        Until::Index(requested) if index < requested => {
-            let gap = if end > index { "; it continues after a gap" } else { "" };
-            return Err(BackupError::Refused(format!(
-                "the archive reaches to entry {index}, {requested} was asked for{gap}"
-            )));
-        }
-        Until::Index(_) => false,
-        Until::Time(_) => reached == Reached::End,
-    };
-    let lost = match plan.until {
-        Until::End | Until::Time(_) if reached == Reached::End => end.saturating_sub(index),
-        _ => 0,
-    };
-    if lost > 0 && !plan.accept_loss {
-        return Err(BackupError::Refused(format!(
-            "the archive has a gap after entry {index} ({}), so entries {} to {end} cannot be restored. Put the missing \
-             segment back into {}, or pass --accept-loss to restore up to the gap",
-            super::format_time(time_ms),
-            index + 1,
-            plan.folder.archive(manifest.generation).display()
-        )));
-    }
-    let claimed = if mode == Mode::Rehearsal {
-        generation::next(plan.folder, manifest.generation)?
+    let own = route.stretch_of(index);
+    let claimed = if mode.is_rehearsal() {
+        generation::next(&own.folder, own.generation)?
     } else {
-        generation::claim(plan.folder, manifest.generation, plan.cluster, index)?
+        generation::claim(&own.folder, own.generation, plan.cluster, index)?
     };
     Ok(Restored {
         backup: manifest.id.clone(),
@@ -391,7 +336,7 @@ fn prepare(
         time_ms,
         chain,
         digest,
-        from_cluster: manifest.cluster,
+        from_cluster: own.folder.cluster,
         cluster: plan.cluster,
         generation: claimed.generation,
         unrecorded: claimed.unrecorded,
@@ -406,108 +351,22 @@ fn prepare(
     })
 }
 
-#[derive(PartialEq, Eq)]
-enum Reached {
-    /// Replay stopped at an entry beyond the requested point.
-    Limit,
-    /// Replay reached the end of the archive, or a gap in it.
-    End,
-}
-
-fn replay(
-    plan: &Plan<'_>,
-    manifest: &Manifest,
-    state: &mut StateStore,
-    observer: &dyn Observer,
-) -> Result<Reached, BackupError> {
-    let wanted = |archived: &Archived| match plan.until {
-        Until::Backup => false,
-        Until::End => true,
-        Until::Index(index) => archived.entry.index <= index,
-        Until::Time(ms) => archived.time_ms <= ms,
-    };
-    if plan.until == Until::Backup || plan.until == Until::Index(manifest.index) {
-        return Ok(Reached::Limit);
-    }
-    let (mut reached, mut is_applying) = (Reached::End, false);
-    let from = (manifest.index, manifest.chain.as_str());
-    let read = archive::read(
-        plan.folder,
-        manifest.generation,
-        from,
-        plan.identities,
-        observer,
-        |header, entries| {
-            is_applying = true;
-            let all = entries.len();
-            let applied = state.position().index;
-            // The first segment may begin before the backup.
-            let entries: Vec<_> =
-                entries.into_iter().take_while(wanted).map(|archived| archived.entry).collect();
-            let whole = entries.len() == all;
-            let rest = &entries[entries.iter().take_while(|e| e.index <= applied).count()..];
-            apply(state, rest)?;
-            if whole && hex::encode(state.position().chain) != header.chain {
-                return Err(BackupError::damaged(
-                    format!("archive segment up to entry {}", header.to),
-                    "applying it gives another hash chain than the cluster had",
-                ));
-            }
-            // The next segment may be damaged, or need another key.
-            if !whole || plan.until == Until::Index(header.to) {
-                reached = Reached::Limit;
-            }
-            is_applying = false;
-            Ok(reached == Reached::End)
-        },
-    );
-    match read {
-        Err(BackupError::Damaged { .. }) if !is_applying && plan.accept_loss => Ok(reached),
-        Err(BackupError::Damaged { place, detail }) if !is_applying => {
-            let AppliedPosition { index, time_ms, .. } = state.position();
-            let advice =
-                format!("--accept-loss restores up to entry {index} ({})", super::format_time(*time_ms));
-            Err(BackupError::damaged(place, format!("{detail}; {advice}")))
-        }
-        read => read.map(|_| reached),
-    }
-}
-
-pub(crate) fn apply(
-    state: &mut StateStore,
-    entries: &[okno_storage::log::LogEntry],
-) -> Result<(), BackupError> {
-    let mut rest = entries;
-    while !rest.is_empty() {
-        let slice = &rest[..rest.len().min(BATCH_ENTRIES)];
-        let last = slice.last().map_or(0, |entry| entry.index);
-        let applied = state.apply(slice, last)?;
-        let done = usize::try_from(applied.last + 1 - applied.first).unwrap_or(usize::MAX);
-        if done == 1 && slice[0].kind == EntryKind::Configuration {
-            // Ignore the old cluster's membership changes. The new cluster's members are written at the end.
-            let conf_state = state.position().conf_state.clone();
-            state.set_conf_state(conf_state)?;
-        }
-        rest = rest.get(done..).unwrap_or_default();
-    }
-    Ok(())
-}
-
 /// Creates the nodes from the prepared database. It is copied for the additional nodes first, and then the
 /// work directory itself becomes the first node's database. Returns the erasures that the nodes must repeat.
 fn finish(
     plan: &Plan<'_>,
-    manifest: &Manifest,
+    route: &Route,
     restored: &Restored,
     work: &Path,
     observer: &dyn Observer,
     mode: Mode,
 ) -> Result<BTreeMap<Uuid, usize>, BackupError> {
+    let (manifest, own) = (&route.backup, route.stretch_of(restored.index));
     let genesis = manifest.chain_start()?;
     let new = NewMember {
         cluster: plan.cluster,
         generation: restored.generation,
-        from: (manifest.cluster, manifest.generation),
+        from: (own.folder.cluster, own.generation),
         genesis,
         node_id: plan.into[0].0,
         members: plan.members.clone(),
@@ -520,16 +379,16 @@ fn finish(
     }
     let has_trail = manifest.trail().next().is_some();
     for (_, directory) in plan.into.iter().filter(|_| has_trail) {
-        fetch_trail(plan, manifest, &directory.join(WORK).join(TRAIL), observer)?;
+        fetch_trail(plan, route, &directory.join(WORK).join(TRAIL), observer)?;
     }
     let ledger = Ledger::on(&Target::of(plan.folder), &genesis);
-    let origin = Origin { cluster: manifest.cluster, index: restored.index, has_ledger: true };
+    let origin = Origin { cluster: own.folder.cluster, index: restored.index, has_ledger: true };
     let mut erasures = BTreeMap::new();
     for (_, directory) in &plan.into {
         let pending = Pending::create(&directory.join(WORK), origin)?;
         pending.add(&ledger)?;
         if mode == Mode::VerifiedLater {
-            pending.set_unverified(true)?;
+            pending.set_unverified(Some(&manifest.id))?;
         }
         erasures = pending.counts()?;
     }
@@ -543,7 +402,7 @@ fn finish(
         let (replaces, replaces_generation) = new.from;
         Lineage { cluster: plan.cluster, replaces, replaces_generation, after: restored.index }
             .save(directory)?;
-        if mode == Mode::Rehearsal {
+        if mode.is_rehearsal() {
             lineage::mark_rehearsal(&Medium::Directory, directory)?;
         }
         member::install(directory, &directory.join(WORK), *node_id, &first)?;
@@ -555,17 +414,18 @@ fn finish(
 /// logs of their own.
 fn fetch_trail(
     plan: &Plan<'_>,
-    manifest: &Manifest,
+    route: &Route,
     into: &Path,
     observer: &dyn Observer,
 ) -> Result<(), BackupError> {
+    let (folder, manifest) = (route.source(), &route.backup);
     DirBuilder::new().mode(0o700).create(into).map_err(BackupError::io(into))?;
     let total = manifest.trail().map(|(_, file)| file.size).sum();
-    let mut progress = Progress { observer, throttle: Throttle::new(0), phase: Phase::Write, done: 0, total };
-    let (sealed, stored) = (manifest.encrypted().then_some(plan.identities), StoredForms::on(plan.folder)?);
+    let mut progress = Progress { total, ..Progress::new(observer, 0, Phase::Write) };
+    let (sealed, stored) = (manifest.encrypted().then_some(plan.identities), StoredForms::on(folder)?);
     for (name, file) in manifest.trail() {
         let path = into.join(name);
-        fetch(plan.folder, sealed, &manifest.recipients_name, file, &stored, Some(&path), &mut progress)?;
+        fetch(folder, sealed, &manifest.recipients_name, file, &stored, Some(&path), &mut progress)?;
         File::open(&path).and_then(|file| file.sync_all()).map_err(BackupError::io(&path))?;
     }
     sync_folder(into)

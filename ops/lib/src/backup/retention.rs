@@ -4,11 +4,11 @@
 //! newest backup overall is always retained, as is everything that a retained backup needs.
 
 use super::{
-    BackupError, Observer, Phase, archive,
-    files::maintenance,
-    inventory,
+    BackupError, Observer, Phase, archive, files, inventory,
+    lineage::{self, Lineage},
     manifest::{self, FileEntry, Manifest},
     objects::{self, StoredForms},
+    planted::{self, Planted},
     scrub::Damage,
     sidecar::Sidecars,
     target::{Folder, Record, Target, WorkLock},
@@ -16,6 +16,7 @@ use super::{
 use jiff::{Timestamp, tz::TimeZone};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
 
 /// The file that stays in the archive of a generation without backups.
 const PRUNED: &str = "pruned";
@@ -103,6 +104,20 @@ pub struct Pruned {
     /// The id of an unreadable backup, if there is one. Unreferenced files were then not deleted, because
     /// that backup may need them.
     pub held_by: Option<String>,
+    /// Why some scans were not deleted: it is not known which of them are needed.
+    pub scans_held_by: Option<String>,
+    /// A restored cluster that has no backup of its own yet. Nothing was deleted, because its restore needs these.
+    pub needed_by: Option<Uuid>,
+}
+
+impl Pruned {
+    /// Says what stays although the policy would delete it.
+    pub fn leftovers(&self) -> Option<String> {
+        let needed = self.needed_by.map(|cluster| {
+            format!("nothing is pruned: the restored cluster {cluster} needs this, until it has a backup of its own")
+        });
+        needed.or_else(|| self.scans_held_by.as_ref().map(|why| format!("some scans are not pruned: {why}")))
+    }
 }
 
 /// The state of a backup, as far as it can be determined without reading its files.
@@ -111,7 +126,7 @@ pub enum BackupState {
     /// All its files are present with an expected size. Only [`super::verify`] checks their content.
     Complete,
     FilesMissing,
-    /// The last scrub found some of its files damaged.
+    /// The last scrub found some of its files damaged, or it has failed a verification.
     Damaged,
 }
 
@@ -144,7 +159,9 @@ pub fn state(folder: &Folder, manifest: &Manifest, stored: &StoredForms, damage:
     };
     if !manifest.files().all(is_there) {
         BackupState::FilesMissing
-    } else if manifest.files().any(|file| damage.has(folder, &location(&file.sha256))) {
+    } else if damage.is_marked(folder, &manifest.id)
+        || manifest.files().any(|file| damage.has(folder, &location(&file.sha256)))
+    {
         BackupState::Damaged
     } else {
         BackupState::Complete
@@ -152,8 +169,7 @@ pub fn state(folder: &Folder, manifest: &Manifest, stored: &StoredForms, damage:
 }
 
 /// Deletes the backups that the policy does not retain, then the files and archive segments that no remaining
-/// backup needs. Only complete backups count towards the policy, so damaged ones never displace the newest
-/// usable backup.
+/// backup needs.
 pub fn prune(
     folder: &Folder,
     held: &WorkLock,
@@ -161,33 +177,69 @@ pub fn prune(
     dry_run: bool,
     observer: &dyn Observer,
 ) -> Result<Pruned, BackupError> {
-    // The replicated time dates a backup, because the clock of the node that took it may have been wrong.
-    let choose = |usable: &[&Manifest]| {
-        select_retained(&Vec::from_iter(usable.iter().map(|one| (one.id.clone(), one.time_ms))), policy)
-    };
-    prune_by(folder, held, choose, dry_run, observer)
+    prune_by(folder, held, |backups| select_retained(backups, policy), dry_run, observer)
 }
 
-/// Like [`prune`]. `choose` gets the complete backups, oldest first, and returns the ids of those that stay.
+/// Returns the ids of the backups that stay. A damaged backup never displaces a sound one. It expires when a sound one of its
+/// date would, once there is a newer sound one.
+fn retained(
+    found: &inventory::Inventory,
+    choose: impl Fn(&[(String, i64)]) -> BTreeSet<String>,
+) -> BTreeSet<String> {
+    // The replicated time dates a backup, because the clock of the node that took it may have been wrong.
+    let sound = Vec::from_iter(found.usable().map(|one| (one.id.clone(), one.time_ms)));
+    let dated = |(id, read): &inventory::Backup| match read {
+        Ok((manifest, _)) => Some((id.clone(), manifest.time_ms)),
+        Err(BackupError::Damaged { .. }) => Some((id.clone(), Manifest::created_ms_of(id)?)),
+        Err(BackupError::Io { source, .. }) if source.kind() == std::io::ErrorKind::NotFound => {
+            Some((id.clone(), Manifest::created_ms_of(id)?))
+        }
+        // It may be sound, and only this program or this read has failed.
+        Err(_) => None,
+    };
+    let by_date = choose(&Vec::from_iter(found.backups.iter().filter_map(dated)));
+    let (mut retained, mut has_newer_sound) = (choose(&sound), false);
+    for backup @ (id, read) in found.backups.iter().rev() {
+        let is_sound = matches!(read, Ok((_, BackupState::Complete)));
+        let has_expired = has_newer_sound && dated(backup).is_some() && !by_date.contains(id);
+        if !is_sound && (!has_expired || planted::is(Planted::DamageIsKept)) {
+            retained.insert(id.clone());
+        }
+        has_newer_sound |= is_sound;
+    }
+    retained
+}
+
+/// Like [`prune`]. `choose` gets the ids and times of backups, oldest first, and returns the ids of those that stay.
 pub(super) fn prune_by(
     folder: &Folder,
     held: &WorkLock,
-    choose: impl FnOnce(&[&Manifest]) -> BTreeSet<String>,
+    choose: impl Fn(&[(String, i64)]) -> BTreeSet<String>,
     dry_run: bool,
     observer: &dyn Observer,
 ) -> Result<Pruned, BackupError> {
-    let observer = &WhileHeld { held, inner: observer };
+    // Each deletion follows a step, which confirms the lock.
+    let observer = &held.renewing(observer);
     let listed = manifest::list(folder)?;
     let found = inventory::Inventory {
         backups: inventory::backups(folder, listed, &Damage::on(folder)?),
         ..Default::default()
     };
-    let retained = choose(&Vec::from_iter(found.usable()));
+    let needed_by = match found.readable().next_back() {
+        Some((newest, _)) => lineage::dependent(folder, newest)?,
+        // This cluster's archive continues a predecessor's backups.
+        None if found.backups.is_empty() => folder.record::<Lineage>()?.map(|_| folder.cluster),
+        None => None,
+    };
+    if needed_by.is_some() {
+        return Ok(Pruned { needed_by, ..Pruned::default() });
+    }
+    let retained = retained(&found, choose);
     let (mut pruned, mut needed) =
         (Pruned { held_by: folder.renamed_backup()?, ..Pruned::default() }, Vec::new());
     for (id, manifest) in &found.backups {
         match manifest {
-            Ok((_, BackupState::Complete)) if !retained.contains(id) => {
+            _ if !retained.contains(id) => {
                 observer.step("backup removed")?;
                 if !dry_run {
                     folder.remove_backup(id)?;
@@ -198,27 +250,15 @@ pub(super) fn prune_by(
             Err(_) => pruned.held_by = Some(id.clone()),
         }
     }
+    if !dry_run {
+        folder.remove_abandoned()?;
+    }
     if pruned.held_by.is_none() {
         remove_objects(folder, &needed, dry_run, &mut pruned, observer)?;
         remove_segments(folder, &needed, dry_run, &mut pruned, observer)?;
-        maintenance::prune(folder, &needed, dry_run, &mut pruned, observer)?;
+        files::prune::prune(folder, &needed, dry_run, &mut pruned, observer)?;
     }
     Ok(pruned)
-}
-
-/// An [`Observer`] that stops the pruning before its next deletion if the lock is no longer held.
-struct WhileHeld<'a> {
-    held: &'a WorkLock,
-    inner: &'a dyn Observer,
-}
-
-impl Observer for WhileHeld<'_> {
-    fn step(&self, step: &'static str) -> Result<(), BackupError> {
-        self.inner.step(step).and_then(|()| self.held.confirm())
-    }
-    fn progress(&self, phase: Phase, done: u64, total: u64) {
-        self.inner.progress(phase, done, total);
-    }
 }
 
 fn remove_objects(

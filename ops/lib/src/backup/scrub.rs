@@ -9,7 +9,7 @@
 
 use super::{
     BackupError, Observer, Phase, archive,
-    files::maintenance,
+    files::inventory::{self, Check},
     format_time, ledger, manifest, now_ms,
     objects::{self, Progress, StoredForm, StoredForms},
     target::{Folder, Record, Target},
@@ -60,6 +60,8 @@ pub struct Damage {
     places: Vec<PathBuf>,
     /// One listing of all objects. Asking a bucket for each object would take minutes.
     sizes: BTreeMap<PathBuf, u64>,
+    /// The files of the backups' own folders, among which are the marks of failed verifications.
+    beside_manifests: BTreeMap<PathBuf, u64>,
 }
 
 impl Damage {
@@ -70,8 +72,9 @@ impl Damage {
 
     pub(super) fn found_by(folder: &Folder, scrub: Option<&ScrubRecord>) -> Result<Self, BackupError> {
         let sizes = folder.medium().sizes(&folder.objects())?;
+        let beside_manifests = folder.medium().sizes(&folder.backups())?;
         let Some(ScrubRecord { at_ms, places, .. }) = scrub else {
-            return Ok(Self { sizes, ..Self::default() });
+            return Ok(Self { sizes, beside_manifests, ..Self::default() });
         };
         let target = Target::of(folder);
         let whole = |place: &PathBuf| {
@@ -80,13 +83,18 @@ impl Damage {
         // The medium's own clock dates the files, so it must date the scrub too.
         let written = folder.medium().stat(&folder.path().join(ScrubRecord::FILE))?;
         let at_ms = written.map_or(*at_ms, |written| written.modified_ms);
-        Ok(Self { at_ms, places: places.iter().map(whole).collect(), sizes })
+        Ok(Self { at_ms, places: places.iter().map(whole).collect(), sizes, beside_manifests })
     }
 
     /// Returns a file of the erasure ledger that is still damaged.
     pub(super) fn of_ledger(&self, folder: &Folder) -> Option<&PathBuf> {
         let is_damaged = |place: &&PathBuf| ledger::read_file(&Target::of(folder), place).is_err();
         self.places.iter().filter(|place| !place.starts_with(folder.path())).find(is_damaged)
+    }
+
+    /// Returns true if the backup has failed a verification or a rehearsal.
+    pub(super) fn is_marked(&self, folder: &Folder, id: &str) -> bool {
+        self.beside_manifests.contains_key(&super::damage::path(folder, id))
     }
 
     /// Returns an object's size, or `None` if it is missing.
@@ -187,9 +195,10 @@ pub fn scrub(folder: &Folder, rate: u64, observer: &dyn Observer) -> Result<Scru
         read += segments;
         others.extend(found);
     }
-    let (blobs, found) = maintenance::scrub(folder, &mut progress)?;
-    read += blobs;
-    damaged.extend(found);
+    let scans = inventory::check(folder, Check::SCRUB, &mut progress)?;
+    let unnamed = scans.faults - scans.named.len() as u64;
+    read += scans.files;
+    damaged.extend(scans.named);
     if !suspects.is_empty() {
         let (still, _) = named(folder)?;
         for (location, detail) in suspects.into_iter().filter(|(location, _)| still.contains_key(*location)) {
@@ -210,7 +219,7 @@ pub fn scrub(folder: &Folder, rate: u64, observer: &dyn Observer) -> Result<Scru
         at: format_time(at_ms),
         files: read,
         bytes: progress.done,
-        damaged: damaged.len() as u64,
+        damaged: damaged.len() as u64 + unnamed,
         named: damaged.into_iter().take(LISTED_MAX).collect(),
         places,
     };

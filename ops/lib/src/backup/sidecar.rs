@@ -64,7 +64,12 @@ pub struct Sidecars(Vec<Sidecar>);
 
 impl Sidecars {
     pub fn list(folder: &Folder, generation: u64) -> Result<Self, BackupError> {
-        let names = folder.medium().names(&directory(folder, generation))?;
+        Self::list_from(folder, generation, 0)
+    }
+
+    /// Lists the sidecars of the segments that begin at the index `from` or later.
+    pub fn list_from(folder: &Folder, generation: u64, from: u64) -> Result<Self, BackupError> {
+        let names = folder.medium().names_after(&directory(folder, generation), &format!("{from:020}"))?;
         let mut found = Vec::from_iter(names.iter().filter_map(|name| Sidecar::parse(name)));
         found.sort_by(|one, other| one.segment.cmp(&other.segment));
         Ok(Self(found))

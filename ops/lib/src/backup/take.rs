@@ -15,10 +15,12 @@ use super::{
     files::copy::{Copier, FileSource},
     format_time,
     known::{Known, Stamp, is_table},
+    lock::Writers,
     manifest::{
-        FILE, FORMAT, FORMAT_WITH_DIGEST, FORMAT_WITHOUT_LISTS, FileEntry, Manifest, MemberEntry, SUM,
-        TRAIL_PREFIX, readable,
+        FILE, FORMAT, FORMAT_WITH_APPENDS, FORMAT_WITH_DIGEST, FORMAT_WITHOUT_LISTS, FileEntry, Manifest,
+        MemberEntry, SUM, TRAIL_PREFIX, readable,
     },
+    medium::{Temporary, temporary_in},
     objects::{Progress, StoredForms, store},
     target::{Folder, WorkLock, names, remove, rename_durably, sync_folder},
     throttle::Throttle,
@@ -90,13 +92,13 @@ pub struct Options<'a> {
 /// [`super::target::Work::Backup`].
 pub fn take(
     folder: &Folder,
-    lock: &mut WorkLock,
+    lock: &WorkLock,
     source: &dyn Source,
     info: &BackupInfo,
     options: &Options<'_>,
     observer: &dyn Observer,
 ) -> Result<Manifest, BackupError> {
-    let begun = Instant::now();
+    let (begun, observer) = (Instant::now(), &lock.renewing(observer));
     // A node may back up to a directory and to a bucket at the same time.
     let checkpoint_dir = options.work.join(CHECKPOINTS[usize::from(folder.medium().is_bucket())]);
     // Remove the leftovers of an interrupted backup.
@@ -115,7 +117,7 @@ pub fn take(
 
 fn from_checkpoint(
     folder: &Folder,
-    lock: &mut WorkLock,
+    lock: &WorkLock,
     checkpoint_dir: &Path,
     info: &BackupInfo,
     options: &Options<'_>,
@@ -151,9 +153,12 @@ fn from_checkpoint(
         .iter()
         .map(|(name, path)| plan(name.clone(), path.clone()))
         .collect::<Result<_, _>>()?;
-    let progress =
-        Progress { observer, throttle: Throttle::new(options.rate), phase: Phase::Digest, done: 0, total: 0 };
+    let progress = Progress::new(observer, options.rate, Phase::Digest);
     let digest = check_rows(&opened, &database, checkpoint_dir, progress)?;
+    if digest.is_some() {
+        // A journal row can be wrong in a sound block, and a restore refuses such a backup.
+        opened.check_chain_at(info.genesis, Progress::new(observer, options.rate, Phase::Digest))?;
+    }
     // A new file is read twice: once to hash it and once to copy it.
     let total = 2 * (unread_bytes(&database) + unread_bytes(&software));
     let mut progress =
@@ -174,16 +179,15 @@ fn from_checkpoint(
     };
     let database = database.into_iter().map(&mut put).collect::<Result<_, _>>()?;
     let software = software.into_iter().map(&mut put).collect::<Result<_, _>>()?;
-    let progress =
-        Progress { observer, throttle: Throttle::new(options.rate), phase: Phase::Blobs, done: 0, total: 0 };
-    let appends = level >= okno_storage::level::PARTIAL_UPKEEP;
-    let mut copier =
-        Copier { appends, folder, lock, recipients: options.recipients, store: options.store, progress };
-    let scans = copier.copy_referenced(&opened.view(), mark.index, options.files_within)?;
+    let (writers, progress) = (Writers::at_level(level), Progress::new(observer, options.rate, Phase::Blobs));
+    let mut copier = Copier { folder, recipients: options.recipients, store: options.store, progress };
+    let scans = copier.copy_referenced((&opened.view(), mark.index), writers, options.files_within)?;
     drop(opened);
     let manifest = Manifest {
-        format: if appends {
+        format: if writers == Writers::Current {
             FORMAT
+        } else if level >= okno_storage::level::PARTIAL_UPKEEP {
+            FORMAT_WITH_APPENDS
         } else if digest.is_some() {
             FORMAT_WITH_DIGEST
         } else {
@@ -217,12 +221,18 @@ fn from_checkpoint(
         recipients: options.recipients.texts().to_vec(),
         database,
         software,
+        scans: if writers == Writers::Current { scans.counts.clone() } else { Default::default() },
         new_bytes,
         seconds: begun.elapsed().as_secs_f64(),
     };
     publish(folder, lock, &manifest, observer)?;
-    if !scans.is_empty()
-        && let Err(error) = folder.put_record(&super::files::sample::Sample::new(&manifest, &scans))
+    if writers == Writers::Current
+        && let Err(error) = scans.remove_lists(folder, manifest.index)
+    {
+        tracing::warn!(%error, "the lists of new scans stay until the next backup");
+    }
+    if !scans.examples.is_empty()
+        && let Err(error) = folder.put_record(&super::files::sample::Sample::new(&manifest, &scans.examples))
     {
         tracing::warn!(%error, "only a verification will notice a loss of this backup's scans");
     }
@@ -273,7 +283,7 @@ fn is_data_file(name: &str) -> bool {
 
 pub(super) fn publish(
     folder: &Folder,
-    lock: &mut WorkLock,
+    lock: &WorkLock,
     manifest: &Manifest,
     observer: &dyn Observer,
 ) -> Result<(), BackupError> {
@@ -289,15 +299,17 @@ pub(super) fn publish(
         lock.confirm()?;
         return folder.medium().write(&location.join(FILE), &text);
     }
-    let temporary = lock.temporary();
-    folder.medium().make_folder(&temporary)?;
+    let work = Temporary(temporary_in(&folder.tmp()));
+    let temporary = &work.0;
+    folder.medium().make_folder(temporary)?;
     for (name, bytes) in [(FILE, text), (SUM, sum)] {
         let path = temporary.join(name);
         fs::write(&path, bytes)
             .and_then(|()| fs::File::open(&path)?.sync_all())
             .map_err(BackupError::io(&path))?;
     }
-    sync_folder(&temporary)?;
+    sync_folder(temporary)?;
     observer.step("manifest written")?;
-    rename_durably(&temporary, &location)
+    lock.confirm()?;
+    rename_durably(temporary, &location)
 }

@@ -6,24 +6,25 @@
 //! <target>/restored/<cluster id>     a cluster restored from this target (see `generation`)
 //! <target>/erasures/                 the ids of erased records (see `ledger`)
 //! <target>/<cluster id>/
-//!     backup.lock archive.lock files.lock       held by the writer (see `lock`)
+//!     backup.lease/ backup.lock                 held by the writer of backups (see `lock`)
 //!     objects/<recipients>/ab/<sha-256>[.age]   backup files, named by their content
 //!     backups/<id>/manifest.json manifest.sha256
 //!     archive/<generation>/<from>-<to>-<chain>.seg[.age]
 //!     sidecars/<generation>/                    facts about each segment (see `sidecar`)
 //!     *.json                                    the retention policy, the lineage, and the last scrub, rehearsal and pulls
 //!     files/<recipients>/ab/<sha-256>[.age]     scans, signatures, printed forms (see `files`)
-//!     tmp/                                      incomplete files; cleared by the next lock holder
+//!     scan-lists/<from>-<to>-<recipients>       the scans that were added since the last backup
+//!     tmp/                                      incomplete files, which expire by their age
 //! ```
 //!
 //! A target must be initialized with `oknoctl backup init`. This distinguishes it from an empty mount point
 //! whose medium is missing, under which nothing is ever written.
 
-pub use super::lock::WorkLock;
+pub use super::lock::{Work, WorkLock};
 use super::{
     BackupError, lineage,
-    manifest::{FILE, Manifest, SUM},
-    medium::Medium,
+    manifest::{DAMAGED, FILE, Manifest, SUM},
+    medium::{self, Medium, Staged, Temporary},
     planted::{self, Planted},
 };
 use crate::volume;
@@ -81,30 +82,6 @@ impl<P: AsRef<Path> + ?Sized> From<&P> for Place {
 impl From<Bucket> for Place {
     fn from(bucket: Bucket) -> Self {
         Self { root: bucket.url().into(), medium: Medium::Bucket(bucket) }
-    }
-}
-
-/// The kinds of write access to a cluster's folder. Each has its own lock, held by one process at a time.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Work {
-    /// Writing backups and removing them.
-    Backup,
-    /// Writing the log archive.
-    Archive,
-    /// Archiving the files (scans and forms) that are added between backups.
-    Files,
-    /// Handing the audit trail over to a standby.
-    Trail,
-}
-
-impl Work {
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::Backup => "backup",
-            Self::Archive => "archive",
-            Self::Files => "files",
-            Self::Trail => "trail",
-        }
     }
 }
 
@@ -242,9 +219,13 @@ impl Target {
         let list = || {
             let latest = self.latest().unwrap_or_default();
             let line = |cluster: &Uuid| match self.folder(*cluster).newest() {
-                Ok(Some(Manifest { cluster_name, generation, time, .. })) => {
+                Ok(Some(newest)) => {
+                    let is_continued =
+                        lineage::dependent(&self.folder(*cluster), &newest).is_ok_and(|by| by.is_some());
+                    let Manifest { cluster_name, generation, time, .. } = newest;
                     let mark = match (self.folder(*cluster).is_rehearsal(), &latest[..]) {
                         (Ok(true), _) => ", A REHEARSAL",
+                        _ if is_continued => "",
                         (_, [only]) if only.cluster == *cluster => ", THE LATEST",
                         _ if latest.iter().any(|one| one.cluster == *cluster) => ", not replaced",
                         _ => "",
@@ -253,7 +234,12 @@ impl Target {
                         "\n  {cluster}  {cluster_name}, generation {generation}, newest backup of {time}{mark}"
                     )
                 }
-                _ => format!("\n  {cluster}  no readable backup"),
+                _ => match self.folder(*cluster).record() {
+                    Ok(Some(lineage::Lineage { replaces, after, .. })) => format!(
+                        "\n  {cluster}  CONTINUES {replaces} after entry {after}, without a backup of its own"
+                    ),
+                    _ => format!("\n  {cluster}  no readable backup"),
+                },
             };
             clusters.iter().map(line).collect::<String>()
         };
@@ -314,6 +300,22 @@ impl Folder {
         self.path.join("tmp")
     }
 
+    /// Creates the folder with its main parts, before anything is written to it.
+    pub(super) fn prepare(&self) -> Result<(), BackupError> {
+        [self.backups(), self.objects(), self.tmp()].iter().try_for_each(|part| self.medium.make_folder(part))
+    }
+
+    /// Begins to write a file of this folder.
+    pub(super) fn stage(&self, path: &Path) -> Result<Staged, BackupError> {
+        self.medium.stage(&self.tmp(), path)
+    }
+
+    /// Removes what interrupted writers have left behind. It may hold erased data.
+    pub(super) fn remove_abandoned(&self) -> Result<(), BackupError> {
+        self.medium.remove_abandoned(&self.tmp(), |_| true)?;
+        self.medium.remove_abandoned(&self.path, medium::is_temporary)
+    }
+
     /// Reads a record. Returns `None` only if it is missing.
     pub fn record<T: Record>(&self) -> Result<Option<T>, BackupError> {
         match self.medium.read_json(&self.path.join(T::FILE)) {
@@ -369,13 +371,13 @@ impl Folder {
     pub(super) fn remove_backup(&self, id: &str) -> Result<(), BackupError> {
         let backup = self.backups().join(id);
         if self.medium.is_bucket() {
-            return [FILE, SUM].into_iter().try_for_each(|name| self.medium.remove(&[backup.join(name)]));
+            return [FILE, SUM, DAMAGED]
+                .into_iter()
+                .try_for_each(|name| self.medium.remove(&[backup.join(name)]));
         }
-        let gone = self.tmp().join(format!("backup-removed-{id}"));
-        remove(&gone)?;
-        rename_durably(&backup, &gone)?;
-        sync_folder(&self.backups())?;
-        remove(&gone)
+        let gone = Temporary(medium::temporary_in(&self.tmp()));
+        rename_durably(&backup, &gone.0)?;
+        sync_folder(&self.backups())
     }
 }
 

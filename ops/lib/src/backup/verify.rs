@@ -4,9 +4,12 @@
 use super::{
     BackupError, Observer, Phase, archive,
     crypt::Identities,
-    files::maintenance,
+    damage,
+    files::{self, verify::VerifiedFiles},
     manifest::Manifest,
+    medium::Temporary,
     objects::{BUFFER_BYTES, Progress, StoredForms, fetch},
+    route::Route,
     target::Folder,
     throttle::Throttle,
 };
@@ -15,6 +18,7 @@ use okno_settings::ByteSize;
 use okno_storage::{
     chain_step,
     commit::MemberRecord,
+    error::StorageError,
     rocks::{RocksEngine, RocksOptions, StorageSection},
     state::{AppliedPosition, Genesis, StateReader, StateStore, StateView},
 };
@@ -93,9 +97,9 @@ impl DbSnapshot {
     }
 
     /// Recomputes the hash chain over all journal rows, from `genesis` up to the applied index, and compares
-    /// it at every row.
-    pub fn check_chain(&self, genesis: [u8; 32], observer: &dyn Observer) -> Result<(), BackupError> {
-        check_chain(&self.view(), genesis, observer)
+    /// it at every row. It reads at the rate that `progress` allows.
+    pub fn check_chain_at(&self, genesis: [u8; 32], mut progress: Progress<'_>) -> Result<(), BackupError> {
+        check_chain(&self.view(), genesis, progress.observer, &mut |bytes| progress.throttle.consume(bytes))
     }
 }
 
@@ -149,9 +153,16 @@ pub fn check_against_manifest(
     manifest: &Manifest,
     observer: &dyn Observer,
 ) -> Result<[u8; 32], BackupError> {
-    let (snapshot, genesis) = open_checked(path, manifest)?;
-    observer.step("digest")?;
-    let digest = check_rows(&snapshot.view(), genesis, observer)?;
+    let checked = open_checked(path, manifest).and_then(|(snapshot, genesis)| {
+        observer.step("digest")?;
+        check_rows(&snapshot.view(), genesis, observer)
+    });
+    let digest = checked.map_err(|error| match error {
+        BackupError::Storage(corrupt @ StorageError::Corrupt { .. }) => {
+            BackupError::damaged(format!("backup {}", manifest.id), corrupt.to_string())
+        }
+        other => other,
+    })?;
     if !manifest.digest.is_empty() && hex::encode(digest) != manifest.digest {
         let detail =
             format!("digest of the data is {}, the manifest says {}", hex::encode(digest), manifest.digest);
@@ -166,10 +177,15 @@ pub fn check_rows(
     genesis: [u8; 32],
     observer: &dyn Observer,
 ) -> Result<[u8; 32], BackupError> {
-    digest_beside(view, observer, || check_chain(view, genesis, observer))
+    digest_beside(view, observer, || check_chain(view, genesis, observer, &mut drop))
 }
 
-fn check_chain(view: &StateView, genesis: [u8; 32], observer: &dyn Observer) -> Result<(), BackupError> {
+fn check_chain(
+    view: &StateView,
+    genesis: [u8; 32],
+    observer: &dyn Observer,
+    count: &mut dyn FnMut(usize),
+) -> Result<(), BackupError> {
     let (end, _) = view.applied()?;
     let damaged = |detail: String| BackupError::damaged("journal", detail);
     let (mut at, mut chain) = (0, genesis);
@@ -181,6 +197,7 @@ fn check_chain(view: &StateView, genesis: [u8; 32], observer: &dyn Observer) -> 
             break;
         }
         for row in rows {
+            count(row.events.iter().map(|event| event.body.len()).sum());
             if row.index != at + 1 {
                 return Err(damaged(format!("rows between {at} and {} are missing", row.index)));
             }
@@ -257,11 +274,12 @@ pub struct Verified {
     /// nothing is archived.
     pub archived_to: u64,
     /// The result for the files stored outside the log, both those of the backup and those added later.
-    pub blobs: maintenance::VerifiedFiles,
+    pub blobs: VerifiedFiles,
 }
 
 /// Verifies a backup and the log archived after it. The database is assembled in a temporary directory under
-/// `scratch`, which is removed afterwards.
+/// `scratch`, which is removed afterwards. For the newest backup, the archive is replayed, so that the state at its end says
+/// which scans must exist.
 pub fn verify(
     folder: &Folder,
     id: &str,
@@ -269,30 +287,35 @@ pub fn verify(
     scratch: &Path,
     observer: &dyn Observer,
 ) -> Result<Verified, BackupError> {
-    let _still = folder.lock_shared()?;
-    let manifest = Manifest::load(folder, id)?;
-    let snapshot = scratch.join(format!("okno-verify-{}", std::process::id()));
-    super::target::remove(&snapshot)?;
-    let found = assemble(folder, &manifest, identities, &snapshot, observer).and_then(|()| {
+    let lock = folder.lock_shared()?;
+    let (observer, manifest) = (&lock.renewing(observer), Manifest::load(folder, id)?);
+    let work = Temporary(scratch.join(format!("okno-verify-{}", std::process::id())));
+    let (snapshot, replayed) = (work.0.join("backup"), work.0.join("replayed"));
+    super::target::remove(&work.0)?;
+    let read = assemble(folder, &manifest, identities, &snapshot, observer).and_then(|()| {
         check_software(folder, &manifest, identities, observer)?;
-        check_against_manifest(&snapshot, &manifest, observer)?;
-        let mut progress =
-            Progress { observer, throttle: Throttle::new(0), phase: Phase::Blobs, done: 0, total: 0 };
-        maintenance::verify(
-            folder,
-            &manifest,
-            &DbSnapshot::open(&snapshot)?.view(),
-            identities,
-            &mut progress,
-        )
+        check_against_manifest(&snapshot, &manifest, observer)
     });
-    let removed = super::target::remove(&snapshot);
-    let blobs = found?;
-    removed?;
+    damage::note(folder, id, &read);
+    read?;
     if let Some(gap) = super::ledger::gap(folder, &manifest, manifest.index, 0)? {
         return Err(BackupError::damaged("the erasure ledger", gap));
     }
-    let archived_to = archive::check(folder, &manifest, identities, observer)?;
+    let (archived_to, end) = if folder.backup_ids()?.last() == Some(&manifest.id) {
+        RocksEngine::open(&snapshot, &low_memory_options())?.checkpoint(&replayed)?;
+        let (index, fault) =
+            Route::from_backup(folder, manifest.clone()).replay_to_end(&replayed, identities, observer)?;
+        fault.map_or(Ok(()), Err)?;
+        (index, Some(DbSnapshot::open(&replayed)?.view()))
+    } else {
+        (archive::check(folder, &manifest, identities, observer)?, None)
+    };
+    let (backup, mut progress) =
+        (DbSnapshot::open(&snapshot)?.view(), Progress::new(observer, 0, Phase::Blobs));
+    let blobs =
+        files::verify::read_all(folder, (&manifest, &backup), end.as_ref(), identities, &mut progress)?;
+    drop((backup, end));
+    super::target::remove(&work.0)?;
     Ok(Verified {
         id: manifest.id.clone(),
         files: manifest.files().count(),

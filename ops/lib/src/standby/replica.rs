@@ -14,7 +14,7 @@ use crate::backup::{
     manifest::Manifest,
     medium::Medium,
     member::{self, NewMember},
-    restore,
+    route,
     target::{Folder, Target, remove, rename_durably, sync_folder},
     verify::{assemble, check_against_manifest, no_genesis},
 };
@@ -174,7 +174,7 @@ impl Replica {
                 .map(|one| one.entry)
                 .filter(|entry| wanted.contains(&entry.index))
                 .collect();
-            restore::apply(&mut self.state, &entries)?;
+            route::apply(&mut self.state, &entries)?;
             let position = self.state.position();
             if position.index == header.to && hex::encode(position.chain) != header.chain {
                 return Err(diverged(header.to));

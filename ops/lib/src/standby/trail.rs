@@ -7,7 +7,6 @@ use crate::backup::{
     objects::{Progress, StoredForms, fetch, store},
     restore::TRAIL,
     target::{Folder, Record, Work, make_folder, names, remove, rename_durably},
-    throttle::Throttle,
 };
 use serde::{Deserialize, Serialize};
 use std::{
@@ -30,10 +29,6 @@ pub struct HandedOver {
 
 impl Record for HandedOver {
     const FILE: &'static str = "trail.json";
-}
-
-fn progress() -> Progress<'static> {
-    Progress { observer: &NoObserver, throttle: Throttle::new(0), phase: Phase::Read, done: 0, total: 0 }
 }
 
 /// Returns the longest version of each file on the target, and all their stored forms.
@@ -70,7 +65,7 @@ pub fn hand_over(
     recipients: &Recipients,
     files: &[(String, PathBuf)],
 ) -> Result<(), BackupError> {
-    let mut lock = folder.lock_exclusive(Work::Trail, &format!("node {node}"))?;
+    let lock = folder.lock_exclusive(Work::Trail, &format!("node {node}"))?;
     let handed = match folder.record::<HandedOver>() {
         // The new record lacks the nodes that came before, so the trail does not count as carried over.
         Err(BackupError::Damaged { .. }) => None,
@@ -78,14 +73,17 @@ pub fn hand_over(
     };
     let mut handed = handed.unwrap_or(HandedOver { fence, ..HandedOver::default() });
     let (known, forms) = stored(folder, &handed)?;
+    let observer = lock.renewing(&NoObserver);
+    let mut progress = Progress::new(&observer, 0, Phase::Store);
     for (name, path) in files {
         let size = path.metadata().map_err(BackupError::io(path))?.len();
         if known.get(name).is_none_or(|(_, file)| file.size < size) {
-            let (file, _) = store(folder, &mut lock, recipients, &forms, (name, path), &mut progress())?;
+            let (file, _) = store(folder, &lock, recipients, &forms, (name, path), &mut progress)?;
             handed.files.insert(name.clone(), (recipients.name(), file));
         }
     }
     handed.nodes.insert(node);
+    lock.confirm()?;
     folder.put_record(&handed)
 }
 
@@ -111,7 +109,7 @@ pub(super) fn follow(
                 file,
                 &forms,
                 Some(&temporary),
-                &mut progress(),
+                &mut Progress::new(&NoObserver, 0, Phase::Read),
             )?;
             File::open(&temporary).and_then(|file| file.sync_all()).map_err(BackupError::io(&temporary))?;
             rename_durably(&temporary, &trail.join(name))?;

@@ -243,10 +243,11 @@ async fn a_node_verifies_what_its_restore_has_not_before_any_backup() {
     refused(&restore).await;
     fs::rename(&aside, target.join("erasures")).unwrap();
 
+    let first = cluster.file.cluster_id.to_string();
     for is_damaged in [true, false] {
         cluster.kill_all();
         cluster.wipe(1);
-        let restored = oknoctl(&cluster, &restore).await.done();
+        let restored = oknoctl(&cluster, &[&restore[..], &["--of", &first]].concat()).await.done();
         assert_eq!(restored["digest"], Value::Null);
         if is_damaged {
             let mut batch = Batch::default();
@@ -259,8 +260,15 @@ async fn a_node_verifies_what_its_restore_has_not_before_any_backup() {
         cluster.officer().case(&kept).await.unwrap();
         let backup = async || oknoctl(&cluster, &["backup", "now"]).await.result();
         if is_damaged {
-            wait_alarm(&cluster, "ERASURES_PENDING", "rows between 0 and 2 are missing").await;
+            wait_alarm(&cluster, "RESTORE_DAMAGED", "rows between 0 and 2 are missing").await;
             assert!(backup().await.unwrap_err().contains("BACKUP_BUSY"));
+            // The way out keeps the work that the damaged cluster has done.
+            let new = cluster.officer().open(2).await.unwrap();
+            super::lineage::archived(&cluster).await;
+            let way_out = ["--of", restored["cluster"].as_str().unwrap(), "--backup", restore[4]];
+            super::lineage::restore(&mut cluster, text(&target), &way_out).await;
+            cluster.officer().case(&new).await.unwrap();
+            erased::check_hidden(&cluster, 1, &gone).await.unwrap();
         } else {
             eventually("a backup", BACKUP_WITHIN, backup).await;
         }

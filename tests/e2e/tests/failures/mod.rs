@@ -4,6 +4,7 @@ mod backup;
 mod erased_restore;
 mod failover;
 mod false_history;
+mod lineage;
 mod panics;
 mod power;
 mod quarantine;

@@ -68,8 +68,10 @@ impl FileRestorer {
         for id in ids.iter().filter(|id| !store.has(id) || blobs.is_damaged(id)) {
             absent.insert(*id, referenced::touched_at(&view, id).map_err(read_failure)?);
         }
+        let (applied, _) = view.applied().map_err(read_failure)?;
         let in_bucket = blobs.held_by_bucket(view, &absent.keys().copied().collect::<Vec<_>>())?;
         absent.retain(|id, _| !in_bucket.contains(id));
+        absent.keys().filter(|id| !store.has(id)).for_each(|id| blobs.found_absent(*id, applied));
         let files =
             absent.into_iter().map(|(id, index)| v1::MissingFile { id: hex::encode(id), index }).collect();
         Ok(v1::ListMissingFilesResponse {

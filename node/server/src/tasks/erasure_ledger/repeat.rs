@@ -80,7 +80,7 @@ pub struct Repeat {
     /// True while the pending erasures are all repeated and purged.
     is_clean: bool,
     failed_purges: u32,
-    /// Why the verification has failed. Only a restart repeats it.
+    /// What the verification has found, with the way out. Only a restart repeats it.
     damage: Option<String>,
     /// True once access is withdrawn again, and (`asked`) once no channel has to ask again.
     withdrawn: bool,
@@ -91,6 +91,9 @@ pub struct Repeat {
     done: CancellationToken,
     /// Cancelled when the node may serve, which is no later.
     pub open: CancellationToken,
+    /// Cancelled when the node may archive its log, which is no later than that. So whatever a restore finds in the archive
+    /// has the withdrawals in it.
+    pub archives: CancellationToken,
 }
 
 struct Stoppable(CancellationToken);
@@ -160,6 +163,7 @@ impl Repeat {
             places.into_iter().map(|place| Source { place, opening: None, is_read: false, wait }).collect();
         // A node without a target has no ledger to wait for.
         let has_ledger = pending.origin.has_ledger || sources.is_empty();
+        let open = done.child_token();
         Self {
             backend,
             pending,
@@ -171,7 +175,8 @@ impl Repeat {
             withdrawn: false,
             asked: false,
             terms_of: None,
-            open: done.child_token(),
+            archives: open.child_token(),
+            open,
             done,
         }
     }
@@ -192,10 +197,13 @@ impl Repeat {
         );
         let work = async {
             while let Err(reason) = self.attempt().await {
+                if self.damage.is_some() {
+                    return;
+                }
                 if std::mem::replace(&mut *state.lock(), reason.clone()) != reason {
                     tracing::warn!(reason, "the erasures from before the restore are not repeated yet");
                 }
-                let pause = match (self.is_clean, self.failed_purges >= PURGES_MAX || self.damage.is_some()) {
+                let pause = match (self.is_clean, self.failed_purges >= PURGES_MAX) {
                     (true, _) => LATE_INTERVAL,
                     (false, true) => PURGE_RETRY_AFTER,
                     (false, false) => RETRY_AFTER,
@@ -218,6 +226,9 @@ impl Repeat {
             () = warn => {}
         }
         alarms.clear(kinds::ERASURES_PENDING);
+        if self.damage.is_some() {
+            return alarms.set(kinds::RESTORE_DAMAGED, self.damage);
+        }
         if !self.asked {
             stop.run_until_cancelled(self.ask_later()).await;
         }
@@ -308,6 +319,8 @@ impl Repeat {
         }
         self.ask_again().await?;
         self.settle().await?;
+        // The purge cuts the log, which must be archived first.
+        self.archives.cancel();
         if !self.pending.is_warm() {
             self.redact().await?;
             self.verify().await?;
@@ -394,25 +407,32 @@ impl Repeat {
 
     /// Checks the rows if the restore has not. The node serves meanwhile.
     async fn verify(&mut self) -> Result<(), String> {
-        if let Some(damage) = &self.damage {
-            return Err(damage.clone());
-        }
         if !self.pending.is_unverified() {
             return Ok(());
         }
         self.open.cancel();
         let (backend, pending) = (self.backend.clone(), self.pending.clone());
-        let checked = blocking(move || {
-            verify::check_rows(
-                &backend.cluster.state().view(),
-                backend.cluster.origin().1,
-                &Stoppable(backend.stop.clone()),
-            )?;
-            tracing::info!("the restored data is verified");
-            pending.set_unverified(false)
+        let damage = blocking(move || {
+            let (view, genesis) = (backend.cluster.state().view(), backend.cluster.origin().1);
+            match verify::check_rows(&view, genesis, &Stoppable(backend.stop.clone())) {
+                Ok(_) => {
+                    tracing::info!("the restored data is verified");
+                    pending.set_unverified(None).map(|()| None)
+                }
+                Err(
+                    fault
+                    @ (BackupError::Damaged { .. } | BackupError::Storage(StorageError::Corrupt { .. })),
+                ) => {
+                    let (own, backup) = (backend.cluster.status().cluster, pending.unverified_backup());
+                    Ok(Some(format!(
+                        "the data from backup {backup} failed its verification: {fault}. Restore again with `--of {own} \
+                         --backup OLDER`, which keeps the new work"
+                    )))
+                }
+                Err(error) => Err(error),
+            }
         });
-        self.damage =
-            checked.await.err().map(|error| format!("the restored data failed its verification: {error}"));
+        self.damage = damage.await?;
         self.damage.clone().map_or(Ok(()), Err)
     }
 

@@ -18,7 +18,6 @@ use okno_client::v1::{Backup, ListBackupsRequest, ListBackupsResponse, create_ba
 use okno_ops::backup::{
     BackupError, NoObserver,
     crypt::Identities,
-    files::maintenance,
     manifest,
     pull::is_copy,
     retention::{BackupState, Policy, prune},
@@ -316,10 +315,8 @@ fn list_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
         match read {
             Ok((m, state)) => {
                 let (archived, files_to) = (found.reach(m).index, found.files_to.max(m.index));
-                // Missing files can be counted only for the newest backup. Errors are ignored here, because
-                // the scrub reports damage.
-                let counted = (newest == Some(id)).then(|| maintenance::lacking(&folder, m, usize::MAX));
-                let lacking = counted.and_then(Result::ok);
+                // Missing files can be counted only for the newest backup.
+                let lacking = found.scans.as_ref().filter(|_| newest == Some(id)).map(|scans| scans.lacking);
                 rows.push([
                     id.clone(),
                     m.time.clone(),
@@ -396,7 +393,7 @@ fn verify_one(args: &VerifyArgs, format: Format) -> Result<(), Failure> {
             "backup": found.id, "files": found.files, "bytes": found.bytes, "index": found.index,
             "archived_to": found.archived_to, "whole": found.blobs.lacking == 0 && sound.is_ok(),
             "blobs": found.blobs.files, "blob_bytes": found.blobs.bytes, "blobs_lacking": found.blobs.lacking,
-            "blobs_in_bucket": found.blobs.in_bucket,
+            "blobs_in_bucket": found.blobs.in_bucket, "blobs_under_way": found.blobs.under_way,
         }))),
         Format::Table => output::line(&format!(
             "backup {} {}: {} files, {}; it can be restored to any entry from {} to {}\n\
@@ -416,6 +413,12 @@ fn verify_one(args: &VerifyArgs, format: Format) -> Result<(), Failure> {
         output::line(&format!(
             "{} more are in the bucket of old files, and were not checked",
             found.blobs.in_bucket
+        ));
+    }
+    if format == Format::Table && found.blobs.under_way > 0 {
+        output::line(&format!(
+            "{} more are of the archive's last seconds, and have not reached the target",
+            found.blobs.under_way
         ));
     }
     match found.blobs.lacking {
@@ -487,6 +490,7 @@ fn prune_target(args: &PruneArgs, format: Format, yes: bool) -> Result<(), Failu
             &json!({
                 "dry_run": args.dry_run, "backups": pruned.backups, "objects": pruned.objects,
                 "segments": pruned.segments, "blobs": pruned.blobs, "bytes": pruned.bytes, "held_by": pruned.held_by,
+                "leftovers": pruned.leftovers(),
             })
             .to_string(),
         ),
@@ -501,11 +505,11 @@ fn prune_target(args: &PruneArgs, format: Format, yes: bool) -> Result<(), Failu
             ));
         }
     }
-    match pruned.held_by {
+    match &pruned.held_by {
         Some(id) => Err(Failure::Broken(format!(
             "files stay: backup {id} cannot be read, and what it needs is not known; remove its folder by hand if it is \
              to go"
         ))),
-        None => Ok(()),
+        None => pruned.leftovers().map_or(Ok(()), |text| Err(Failure::Broken(text))),
     }
 }

@@ -111,7 +111,7 @@ pub fn rehearse(args: &RehearseArgs, format: Format) -> Result<(), Failure> {
     match (format, &receipt.error) {
         (Format::Json, _) => output::line(&json!(receipt).to_string()),
         (Format::Table, None) => output::line(&format!(
-            "backup {} and its archive restored entry {} of {} in {:.0} s; {} scans were read as a sample",
+            "backup {} and its archive restored entry {} of {} in {:.0} s; all its scans are listed, and {} were read as a sample",
             receipt.backup,
             receipt.index,
             format_time(receipt.time_ms),

@@ -6,7 +6,7 @@ use crate::cli::{
 };
 use okno_client::v1::Restorable;
 use okno_ops::backup::{
-    BackupError,
+    BackupError, NoObserver,
     coverage::{Fault, Live},
     inventory::Inventory,
     now_ms,
@@ -22,7 +22,7 @@ pub struct Surveyed {
 
 impl Surveyed {
     pub fn of(folder: &Folder) -> Result<Self, BackupError> {
-        let found = Inventory::of(folder)?;
+        let found = Inventory::listed(folder, &NoObserver)?;
         Ok(Self { faults: found.faults(&Live { now_ms: now_ms(), ..Live::default() }), found })
     }
 
@@ -44,11 +44,7 @@ impl Surveyed {
 
     /// Fails if a default restore would fail or lose something.
     pub fn expect_sound(&self) -> Result<(), Failure> {
-        match self.faults.iter().find(|fault| fault.is_critical()) {
-            Some(fault) => Err(Failure::Broken(fault.text.clone())),
-            None if self.found.backups.is_empty() => Err(Failure::Broken("there is no backup".to_owned())),
-            None => Ok(()),
-        }
+        self.found.objection().map_or(Ok(()), |text| Err(Failure::Broken(text)))
     }
 }
 

@@ -10,8 +10,9 @@ use crate::cli::{
 use clap::{Args, ValueEnum};
 use okno_ops::{
     backup::{
-        dropped::{Histories, Review},
+        dropped::Review,
         format_time, generation,
+        outlook::{Outlook, outlook},
         restore::{self, Plan, Until},
         target::Folder,
     },
@@ -23,14 +24,14 @@ use okno_ops::{
 };
 use okno_storage::{identity::Member, level::FEATURE_LEVEL};
 use serde_json::json;
-use std::{io::Write, path::PathBuf};
+use std::path::PathBuf;
 use uuid::Uuid;
 
 /// Creates the data directories of a new cluster from a backup and the log archived after it.
 ///
 /// Everything is verified before a directory becomes usable as a node. A directory that is not empty is
-/// refused. For nodes on separate hosts, run the command on each host with the same --members, --until,
-/// --backup, --later and --new-cluster, and with that host's --to.
+/// refused. For nodes on separate hosts, run the command once with --plan, and then on all hosts at the same time
+/// with the flags that it prints and with each host's own --to.
 #[derive(Debug, Args)]
 pub struct RestoreArgs {
     /// Directory or bucket URL of the backup target
@@ -39,7 +40,8 @@ pub struct RestoreArgs {
     /// Id of the cluster to restore; needed if the target holds backups of several clusters
     #[arg(long, value_name = "CLUSTER")]
     of: Option<Uuid>,
-    /// Id of the backup to start from; defaults to the newest one that is not later than --until
+    /// Id of the backup to start from; defaults to the newest one that is not later than --until. For a restored
+    /// cluster, it may be a backup of its predecessor
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
     /// How far to replay the archived log: end, backup (no replay), a log index, or a time with its offset,
@@ -54,10 +56,13 @@ pub struct RestoreArgs {
     members: Vec<String>,
     /// Id and data directory of a node to create on this host; the directory must be absent or empty. Repeat
     /// for each node
-    #[arg(long, required = true, value_name = "ID=DIR", value_parser = directory)]
+    #[arg(long, required_unless_present = "plan", value_name = "ID=DIR", value_parser = directory)]
     to: Vec<(u64, PathBuf)>,
-    /// Id of the new cluster. The host of the first member generates one if it is omitted; every other host needs
-    /// that id
+    /// Restore nothing, and print the new cluster's id, the backup and the last entry, for all hosts to use
+    #[arg(long)]
+    plan: bool,
+    /// Id of the new cluster. It is generated if it is omitted, with --plan or on the host of the first member; every
+    /// other host needs that id
     #[arg(long, value_name = "UUID")]
     new_cluster: Option<Uuid>,
     /// What to do about the history after the restored moment
@@ -95,7 +100,7 @@ enum Later {
 fn new_id(args: &RestoreArgs, members: &[Member], folder: &Folder) -> Result<Uuid, Failure> {
     let id = Uuid::new_v4();
     let is_here = |member: &Member| args.to.iter().any(|(node, _)| *node == member.node_id);
-    if members.iter().all(is_here) {
+    if args.plan || members.iter().all(is_here) {
         return Ok(id);
     }
     let earlier = if args.rehearsal { Vec::new() } else { generation::unstarted(folder)? };
@@ -105,7 +110,7 @@ fn new_id(args: &RestoreArgs, members: &[Member], folder: &Folder) -> Result<Uui
              --new-cluster {cluster} --until {index}"
         ),
         (None, Some(first)) if !is_here(first) => format!(
-            "the host of node {} is restored first and prints the new cluster's id. Pass that id with --new-cluster",
+            "--plan prints the new cluster's id, as does the restore of node {}. Pass that id with --new-cluster",
             first.node_id
         ),
         (None, _) => return Ok(id),
@@ -145,7 +150,7 @@ pub fn run(mut args: RestoreArgs, format: Format) -> Result<(), Failure> {
         identities: &identities,
         cluster,
         members,
-        into: args.to,
+        into: std::mem::take(&mut args.to),
         skip_software: args.skip_software,
         accept_loss: args.accept_loss,
     };
@@ -160,14 +165,21 @@ pub fn run(mut args: RestoreArgs, format: Format) -> Result<(), Failure> {
                 .unwrap_or_else(|error| Some(error.to_string())),
         );
     }
+    for (other, _) in generation::unstarted(&folder)?.into_iter().filter(|(other, _)| *other != cluster) {
+        warnings.push(format!(
+            "cluster {other} was restored from this target and has stored nothing on it. If it has worked, its changes \
+             are not listed, and access that it has withdrawn works again"
+        ));
+    }
     let bar = Bar::new(format);
-    let mut dropped = None;
-    let mut compare = |histories: Histories, list: &mut dyn Write| {
-        let (found, withdrawals) = dropped::compare(histories, list, args.later == Later::KeepClosed)?;
-        dropped = Some(found);
-        Ok(withdrawals)
-    };
-    let review = (args.later != Later::Ignore).then_some(&mut compare as &mut Review<'_>);
+    if args.plan {
+        let outlook = outlook(&plan, &bar);
+        bar.end();
+        print_plan(&plan, outlook?, warnings, format);
+        return Ok(());
+    }
+    let mut comparison = dropped::Comparison::new(args.later == Later::KeepClosed);
+    let review = (args.later != Later::Ignore).then_some(&mut comparison as &mut dyn Review);
     let mode = match (args.rehearsal, args.verify_later) {
         (true, _) => restore::Mode::Rehearsal,
         (_, true) => restore::Mode::VerifiedLater,
@@ -175,7 +187,7 @@ pub fn run(mut args: RestoreArgs, format: Format) -> Result<(), Failure> {
     };
     let restored = restore::run_as(&plan, &bar, mode, review);
     bar.end();
-    let restored = restored?;
+    let (restored, dropped) = (restored?, comparison.summary());
     let digest = (!args.verify_later).then(|| hex::encode(restored.digest));
     match format {
         Format::Json => output::line(
@@ -280,14 +292,46 @@ pub fn run(mut args: RestoreArgs, format: Format) -> Result<(), Failure> {
             }
             if restored.blobs > 0 {
                 output::line(&format!(
-                    "the offices can work then; {} scans and forms come behind: `oknoctl restore-files --from {}`",
+                    "the offices can work then; {} scans and forms come behind: `oknoctl restore-files --from {}{}`",
                     restored.blobs,
-                    args.bucket.suggest(&args.from)
+                    args.bucket.suggest(&args.from),
+                    String::from_iter(args.secret.iter().map(|key| format!(" --identity {}", key.display())))
                 ));
             }
         }
     }
     Ok(())
+}
+
+fn print_plan(plan: &Plan<'_>, outlook: Outlook, mut warnings: Vec<String>, format: Format) {
+    let Outlook { backup, end, later, warnings: own } = outlook;
+    let (cluster, of, time) = (plan.cluster, plan.folder.cluster, format_time(end.time_ms));
+    let bytes: u64 = backup.database.iter().map(|file| file.size).sum();
+    warnings.extend(own);
+    if format == Format::Json {
+        let plan = json!({
+            "cluster": cluster, "of": of, "backup": backup.id, "index": end.index, "time": time, "bytes": bytes,
+            "entries_lost": end.lost, "archive_ended": end.archive_ended, "later_clusters": later, "warnings": warnings,
+        });
+        return output::line(&plan.to_string());
+    }
+    output::line(&key_values([
+        ("would restore", format!("backup {} ({})", backup.id, output::size(bytes))),
+        ("up to", format!("{time} (entry {})", end.index)),
+        ("new cluster", cluster.to_string()),
+    ]));
+    if end.lost > 0 {
+        output::line(&format!("LOST: {} later entries, because the archive has a gap", end.lost));
+    } else if end.archive_ended {
+        output::line("the archive ends before the moment asked for: what came between is not in it");
+    }
+    later.iter().for_each(|other| output::line(&format!("DROPPED: the work of the later cluster {other}")));
+    warnings.iter().for_each(|warning| output::line(&format!("ATTENTION: {warning}")));
+    output::line(&format!(
+        "nothing was restored. On all hosts, run this command without --plan, with that host's --to, and with\n  \
+         --of {of} --backup {} --until {} --new-cluster {cluster}",
+        backup.id, end.index
+    ));
 }
 
 /// Returns advice to raise the feature level before the offices open, if the restored cluster is below this

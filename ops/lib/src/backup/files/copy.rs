@@ -2,22 +2,25 @@
 //! encrypted for the backup recipients, so a restore needs no node's key.
 
 use super::{
-    partition::{self, FileState, IndexEntry, Partition},
+    inventory::Scans,
+    lists::Lists,
+    partition::{self, FileState, Index, IndexEntry, Partition},
     referenced,
 };
 use crate::backup::{
     BackupError,
     crypt::Recipients,
+    lock::Writers,
     medium::Staged,
     objects::{self, CopyError, HashingWriter, Progress, StoredForm, sum},
-    target::{Folder, WorkLock},
+    target::Folder,
 };
 use okno_storage::{
     files::{Files, Id, Reader},
     state::StateView,
 };
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     path::Path,
     time::{Duration, Instant},
 };
@@ -46,95 +49,131 @@ impl FileSource for Files {
 /// Copies files from a node's store to one cluster's folder on the target.
 pub struct Copier<'a> {
     pub folder: &'a Folder,
-    pub lock: &'a mut WorkLock,
     pub recipients: &'a Recipients,
     /// The node's file store; `None` if it is unavailable, in which case no file can be copied.
     pub store: Option<&'a dyn FileSource>,
     pub progress: Progress<'a>,
-    /// True if the backups have a format that keeps away the programs which know no lists beside an index.
-    pub appends: bool,
+}
+
+/// What a backup has recorded of its files.
+pub struct Recorded {
+    /// The number of files in each partition.
+    pub counts: BTreeMap<u8, usize>,
+    /// One stored file of each partition.
+    pub examples: Vec<Id>,
+    /// The lists whose entries are in the indexes now.
+    merged: Lists,
+}
+
+impl Recorded {
+    /// Deletes the lists that the backup at `index` makes needless. It must be on the target.
+    pub fn remove_lists(&self, folder: &Folder, index: u64) -> Result<(), BackupError> {
+        self.merged.remove_through(folder, index)
+    }
+}
+
+/// A file that is written but not in its place yet, with the log entry that references it.
+struct Written {
+    id: Id,
+    referenced_at: u64,
+    staged: Staged,
+    form: StoredForm,
 }
 
 impl Copier<'_> {
-    pub(super) fn partition(&self, first: u8) -> Partition {
-        Partition::of(self.folder, &self.recipients.name(), first)
+    pub(super) fn partition(&self, first: u8, writers: Writers) -> Partition {
+        Partition::of(self.folder, &self.recipients.name(), first, writers)
     }
 
     /// Copies every file that a backup's state references on the nodes' disks, and records them as referenced at `index`. A file
     /// stays marked as wanted if the node does not have it, or if its copy has not started `within` the time
-    /// limit. Returns one stored file of each partition.
+    /// limit. It also merges the lists of new files into the indexes.
     pub fn copy_referenced(
         &mut self,
-        view: &StateView,
-        index: u64,
+        (view, index): (&StateView, u64),
+        writers: Writers,
         within: Duration,
-    ) -> Result<Vec<Id>, BackupError> {
-        let (begun, mut stored) = (Instant::now(), Vec::new());
-        let mut other_sets = partition::recipient_sets(self.folder)?;
-        other_sets.retain(|set| *set != self.recipients.name());
+    ) -> Result<Recorded, BackupError> {
+        let (begun, scans, own) = (Instant::now(), Scans::open(self.folder)?, self.recipients.name());
+        let (mut counts, mut examples) = (BTreeMap::new(), Vec::new());
+        let folder = self.folder;
+        let partition =
+            |set: &str, first| Partition::of(folder, set, first, writers).with(scans.added(set, first));
         for first in 0..=u8::MAX {
             let referenced::InPartition { local, mut cold } = referenced::in_partition(view, first)?;
-            let kept = take_indexed(&self.partition(first), &mut cold, |_| true)?;
+            let sets = scans.sets_of(first);
+            if local.is_empty() && sets.is_empty() {
+                continue;
+            }
+            self.progress.observer.step("partition")?;
+            let found = scans.compare(&own, first)?;
+            let named = found.scans.keys().filter(|id| cold.remove(*id)).copied().chain(local);
+            let named = Vec::from_iter(named);
             // A copy for earlier recipients stays if it is the only one.
-            for other in other_sets.iter().map(|set| Partition::of(self.folder, set, first)) {
-                let kept = take_indexed(&other, &mut cold, IndexEntry::is_intact)?;
-                if !kept.is_empty() {
-                    record_references(&other, &kept.into_iter().map(|id| (id, index)).collect::<Vec<_>>())?;
+            for set in sets.iter().filter(|set| **set != own) {
+                let other = scans.compare(set, first)?;
+                let kept = other.scans.iter().filter(|(id, scan)| scan.size.is_some() && cold.remove(*id));
+                let kept = Vec::from_iter(kept.map(|(id, _)| *id));
+                if !kept.is_empty() || !scans.added(set, first).is_empty() {
+                    record_references(&partition(set, first), &kept, &BTreeSet::new(), index)?;
                 }
             }
-            let named: Vec<(Id, u64)> = local.into_iter().chain(kept).map(|id| (id, index)).collect();
-            if !named.is_empty() {
-                let partition = self.partition(first);
-                let wanted = record_references(&partition, &named)?;
-                let mut lacking = BTreeSet::from_iter(wanted.iter().copied());
-                for batch in wanted.chunks(BATCH).take_while(|_| begun.elapsed() < within) {
-                    let missing = self.copy_files(&partition, batch)?;
-                    for id in batch.iter().filter(|id| !missing.contains(id)) {
-                        lacking.remove(id);
-                    }
+            let partition = partition(&own, first);
+            // Only sizes are checked here. There are too many files to read for every backup, so the scrub does that.
+            let is_sound = |id: &Id| {
+                let scan = found.scans.get(id);
+                scan.is_some_and(
+                    |scan| matches!(&scan.state, FileState::Intact(form) if scan.size == Some(form.0)),
+                )
+            };
+            let wanted = Vec::from_iter(named.iter().filter(|id| !is_sound(id)).map(|id| (*id, index)));
+            let mut lacking = BTreeSet::from_iter(wanted.iter().map(|(id, _)| *id));
+            for batch in wanted.chunks(BATCH).take_while(|_| begun.elapsed() < within) {
+                let missing = self.repair(&partition, batch)?;
+                for (id, _) in batch.iter().filter(|(id, _)| !missing.contains(id)) {
+                    lacking.remove(id);
                 }
-                stored.extend(named.iter().map(|(id, _)| *id).find(|id| !lacking.contains(id)));
             }
-            self.partition(first).mark_complete()?;
+            // The references come last, so that a file counts as wanted only if its copy has really failed.
+            if !named.is_empty() || sets.contains(&own) {
+                record_references(&partition, &named, &lacking, index)?;
+                partition.mark_complete()?;
+            }
+            counts.extend((!named.is_empty()).then_some((first, named.len())));
+            examples.extend(named.iter().find(|id| !lacking.contains(*id)));
         }
-        Ok(stored)
+        Ok(Recorded { counts, examples, merged: scans.lists })
     }
 
-    /// Records new references like [`record_references`], but takes a file that is in its place for intact. The next backup checks that.
-    pub(super) fn record_new(
-        &self,
+    /// Copies a new file without a lock, unless the target has it. Returns the state to record for it, or `None` if
+    /// neither the target nor the node has it.
+    pub(super) fn add(&mut self, id: &Id) -> Result<Option<FileState>, BackupError> {
+        let location = partition::file_path(self.folder, &self.recipients.name(), id);
+        self.progress.observer.step("blob")?;
+        if self.folder.medium().stat(&location)?.is_some() {
+            return Ok(Some(FileState::Wanted));
+        }
+        self.folder.prepare()?;
+        let Some((staged, form)) = self.write(id, &location)? else { return Ok(None) };
+        self.progress.observer.step("blobs written")?;
+        Ok(Some(if staged.commit_new()? { FileState::Intact(form) } else { FileState::Wanted }))
+    }
+
+    /// Writes files over whatever the target has of them, and records each as referenced at the given log entry. Returns
+    /// those that the node cannot supply.
+    pub(super) fn repair(
+        &mut self,
         partition: &Partition,
-        named: &[(Id, u64)],
+        files: &[(Id, u64)],
     ) -> Result<Vec<Id>, BackupError> {
-        if self.appends
-            && let Some(held) = partition.lock_if_large()?
-        {
-            partition.append(
-                &held,
-                named
-                    .iter()
-                    .map(|(id, at)| (*id, IndexEntry { referenced_at: *at, state: FileState::Wanted }))
-                    .collect(),
-            )?;
-            let ids = named.iter().map(|(id, _)| *id);
-            let sizes = partition.sizes(ids.clone())?;
-            return Ok(ids.filter(|id| !sizes.contains_key(&partition.file_path(id))).collect());
-        }
-        record_references(partition, named)
-    }
-
-    /// Copies the given files, which must already be in the partition's index. Returns those that the node
-    /// cannot supply.
-    pub(super) fn copy_files(&mut self, partition: &Partition, ids: &[Id]) -> Result<Vec<Id>, BackupError> {
-        let (mut missing, mut written) = (Vec::new(), Vec::new());
-        for id in ids {
+        let (mut missing, mut written) = (Vec::new(), Vec::<Written>::new());
+        for (id, referenced_at) in files.iter().copied() {
             self.progress.observer.step("blob")?;
-            match self.write(id, &partition.file_path(id))? {
-                Some((staged, form)) => written.push((*id, staged, form)),
-                None => missing.push(*id),
+            match self.write(&id, &partition.file_path(&id))? {
+                Some((staged, form)) => written.push(Written { id, referenced_at, staged, form }),
+                None => missing.push(id),
             }
-            if written.len() >= BATCH || written.iter().map(|(_, _, form)| form.0).sum::<u64>() >= BATCH_BYTES
-            {
+            if written.len() >= BATCH || written.iter().map(|one| one.form.0).sum::<u64>() >= BATCH_BYTES {
                 self.commit(partition, std::mem::take(&mut written))?;
             }
         }
@@ -143,43 +182,20 @@ impl Copier<'_> {
     }
 
     /// Moves written files into place, and records them in the partition's index.
-    fn commit(
-        &self,
-        partition: &Partition,
-        written: Vec<(Id, Staged, StoredForm)>,
-    ) -> Result<(), BackupError> {
+    fn commit(&self, partition: &Partition, written: Vec<Written>) -> Result<(), BackupError> {
         if written.is_empty() {
             return Ok(());
         }
         self.progress.observer.step("blobs written")?;
-        if self.appends
-            && let Some(held) = partition.lock_if_large()?
-            && partition.sizes(written.iter().map(|(id, ..)| *id))?.is_empty()
-        {
-            let (entries, staged) = written
-                .into_iter()
-                .map(|(id, staged, form)| {
-                    ((id, IndexEntry { referenced_at: 0, state: FileState::Intact(form) }), staged)
-                })
-                .unzip();
-            held.confirm()?;
-            Staged::commit_all(staged)?;
-            return partition.append(&held, entries);
-        }
         partition.change(|index, held| {
-            let mut needed = Vec::new();
-            for (id, staged, form) in written {
-                match index.get_mut(&id).filter(|entry| !entry.is_intact()) {
-                    Some(entry) => {
-                        entry.state = FileState::Intact(form);
-                        needed.push(staged);
-                    }
-                    // The backup and the archive both copied this file, and the other one finished first.
-                    None => staged.discard()?,
-                }
+            let mut files = Vec::new();
+            for Written { id, referenced_at, staged, form } in written {
+                let entry = IndexEntry { referenced_at, state: FileState::Intact(form) };
+                partition::merge(index, Index::from([(id, entry)]));
+                files.push(staged);
             }
             held.confirm()?;
-            Staged::commit_all(needed)
+            Staged::commit_all(files)
         })
     }
 
@@ -189,7 +205,7 @@ impl Copier<'_> {
         let Some(reader) = self.store.and_then(|store| store.read(id)) else { return Ok(None) };
         self.progress.total += reader.size();
         let io = BackupError::io(location);
-        let staged = self.folder.medium().stage(&self.lock.temporary(), location)?;
+        let staged = self.folder.stage(location)?;
         let mut plain = HashingWriter::new(self.recipients.seal(HashingWriter::new(staged)).map_err(&io)?);
         match objects::copy(reader, &mut plain, &mut self.progress) {
             Err(CopyError::Read(error)) => {
@@ -199,52 +215,32 @@ impl Copier<'_> {
         }
         let stored = plain.into.finish().map_err(&io)?;
         if sum(plain.hash) != hex::encode(id) {
-            return stored.into.discard().map(|()| None);
+            return Ok(None);
         }
         stored.into.sync()?;
         Ok(Some((stored.into, (stored.bytes, sum(stored.hash)))))
     }
 }
 
-/// Removes from `ids` the files that have a matching entry in the partition's index, and returns them.
-fn take_indexed(
+/// Records in the partition's index that the `named` files are referenced at the log entry `at`, and which of them the
+/// target is `lacking` in a sound form.
+fn record_references(
     partition: &Partition,
-    ids: &mut BTreeSet<Id>,
-    matches: impl Fn(&IndexEntry) -> bool,
-) -> Result<Vec<Id>, BackupError> {
-    if ids.is_empty() {
-        return Ok(Vec::new());
-    }
-    let index = match partition.index() {
-        // Without an index, pruning leaves the stored files alone.
-        Err(BackupError::Damaged { .. }) => return Ok(Vec::new()),
-        other => other?,
-    };
-    Ok(index.into_iter().filter(|(id, entry)| matches(entry) && ids.remove(id)).map(|(id, _)| id).collect())
-}
-
-/// Records in the partition's index that each file is referenced at the given log entry. Returns the files
-/// that have no intact copy on the target.
-fn record_references(partition: &Partition, named: &[(Id, u64)]) -> Result<Vec<Id>, BackupError> {
+    named: &[Id],
+    lacking: &BTreeSet<Id>,
+    at: u64,
+) -> Result<(), BackupError> {
     partition.change(|index, _| {
-        let is_stored = |id: &Id| index.get(id).is_some_and(IndexEntry::is_intact);
-        let stored: Vec<Id> = named.iter().map(|(id, _)| *id).filter(is_stored).collect();
-        let (sizes, mut wanted) = (partition.sizes(stored.into_iter())?, Vec::new());
-        for (id, at) in named {
+        for id in named {
             let entry =
-                index.entry(*id).or_insert(IndexEntry { referenced_at: *at, state: FileState::Wanted });
-            entry.referenced_at = entry.referenced_at.max(*at);
-            // Check only the size here. There are too many files to read for every backup, so the scrub does
-            // that.
+                index.entry(*id).or_insert(IndexEntry { referenced_at: at, state: FileState::Wanted });
+            entry.referenced_at = entry.referenced_at.max(at);
             if let FileState::Intact(form) = &entry.state
-                && sizes.get(&partition.file_path(id)) != Some(&form.0)
+                && lacking.contains(id)
             {
                 entry.state = FileState::Damaged(form.clone());
             }
-            if !entry.is_intact() {
-                wanted.push(*id);
-            }
         }
-        Ok(wanted)
+        Ok(())
     })
 }

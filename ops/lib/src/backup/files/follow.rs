@@ -1,123 +1,191 @@
-//! The file archive: one node follows its journal and copies every new file to the target, so that a restore
-//! to a point between backups has the files of that point. It runs separately from the log archive, so that a
-//! large file cannot delay the log.
+//! The file archive: a node follows its journal and copies every new file to the target, so that a restore to a point
+//! between backups has the files of that point.
 //!
-//! Invariant: every file added by an entry up to [`reached`] is on the target, or a backup has recorded it as
-//! wanted.
+//! A turn works on the log entries that no list covers yet. It leaves a hole for a file that this node lacks, which a later
+//! turn or another node fills. In the same way, it writes a lost list again.
+//!
+//! Invariant: a list covers an entry only if the file that it names is on the target, or is no longer referenced.
 
-use super::{copy::Copier, referenced};
-use crate::backup::{BackupError, target::Folder};
+use super::{
+    copy::Copier,
+    lists::{self, Mark, Name, Range},
+    partition::{self, FileState, Index, IndexEntry},
+    referenced,
+};
+use crate::backup::{BackupError, lock::Writers, medium::Stat};
 use okno_storage::{files::Id, state::StateView};
-use std::{collections::BTreeMap, path::PathBuf};
+use std::collections::BTreeMap;
 
 /// The number of journal rows per page, and (`PAGES_MAX`) the number of pages per turn.
 const ROWS: usize = 1_024;
 const PAGES_MAX: usize = 256;
-/// The maximum number of new files waiting to be copied, for example because the node does not have them yet.
-/// At this limit, reading the journal pauses.
-const WAITING_MAX: usize = 10_000;
+/// The number of files at which a list is closed. Until then, it grows by being written again under a new name.
+const LIST_FILES_MAX: usize = 64;
 /// The maximum number of older missing files copied per turn, so that new files do not wait long.
 const BACKFILL_MAX: usize = 64;
 
-fn watermark_path(folder: &Folder) -> PathBuf {
-    folder.files().join("archived")
+/// What the archive of files builds on.
+#[derive(Debug, Clone, Copy)]
+pub struct Base {
+    /// The index of the newest backup, which covers all earlier files.
+    pub index: u64,
+    pub writers: Writers,
+    /// The end of the log archive.
+    pub archived: u64,
 }
 
-/// Returns the log index up to which all new files are archived; 0 if the file archive has not started.
-pub fn reached(folder: &Folder) -> Result<u64, BackupError> {
-    Ok(folder.medium().read_json(&watermark_path(folder))?.unwrap_or(0))
+/// The part of the work that falls to a node.
+#[derive(Debug, Clone, Copy)]
+pub enum Share {
+    /// All that it has applied, and the older files that the target lacks.
+    All { applied: u64 },
+    /// Only the entries that another node should have dealt with by now.
+    Overdue { through: u64 },
 }
 
-/// Like [`reached`], for the writer, who begins anew after damage.
-pub(super) fn resume_at(folder: &Folder) -> Result<u64, BackupError> {
-    match reached(folder) {
-        Err(BackupError::Damaged { .. }) => Ok(0),
-        read => read,
-    }
-}
-
-pub(super) fn set_reached(folder: &Folder, index: u64) -> Result<(), BackupError> {
-    folder.medium().make_folder(&folder.files())?;
-    folder.medium().write(&watermark_path(folder), format!("{index}\n").as_bytes())
-}
-
-/// The state of the file archive's writer between turns.
+/// The state of a writer of the file archive between turns.
 #[derive(Debug, Default)]
 pub struct FileArchiver {
-    /// The log index up to which the journal has been read.
-    read: u64,
-    /// The new files that are not on the target yet, each with the log entry that added it.
-    waiting: BTreeMap<Id, u64>,
+    /// The last list that this writer has created, while it may grow.
+    open: Option<(Name, Index)>,
+    /// The ranges that this writer has put straight into the indexes, beyond their mark.
+    indexed: Vec<Range>,
     /// The next partition to check for wanted and damaged files.
     partition: u8,
     /// The size and time of each index when it last lacked nothing. It is read again only after a change.
-    complete: BTreeMap<u8, crate::backup::medium::Stat>,
+    complete: BTreeMap<u8, Stat>,
 }
 
 impl FileArchiver {
-    /// Copies the files added since the last turn, and returns the log index reached. `backup` is the index
-    /// of the newest backup, which covers all earlier files. The recorded index never passes `archived`, the end of the
-    /// log archive. After an error, continue with a new `FileArchiver`.
+    /// Copies new files, and returns the log index up to which the target has them all. That is `u64::MAX` if there is no
+    /// `base`. After an error, continue with a new `FileArchiver`.
     ///
-    /// The `view` is dropped before files are written, because holding it would keep old tables on the node's
-    /// disk.
+    /// No `view` is held while files are written, because it would keep old tables on the node's disk.
     pub fn turn(
         &mut self,
-        view: impl FnOnce() -> StateView,
-        (backup, archived): (u64, u64),
+        view: impl Fn() -> StateView,
+        base: impl FnOnce() -> Result<Option<Base>, BackupError>,
+        share: Share,
         copier: &mut Copier<'_>,
     ) -> Result<u64, BackupError> {
-        let before = resume_at(copier.folder)?;
-        self.read = self.read.max(before).max(backup);
-        let view = view();
-        self.read_journal(&view)?;
-        let mut partitions: BTreeMap<u8, Vec<(Id, u64)>> = BTreeMap::new();
-        for (id, at) in std::mem::take(&mut self.waiting) {
-            if at > backup && referenced::contains(&view, &id)? {
-                partitions.entry(id[0]).or_default().push((id, at));
-            }
+        let folder = copier.folder;
+        // The lists come first, because a backup that has deleted some is on the target by then.
+        let mut covered = Vec::from_iter(lists::names(folder)?.iter().map(Name::range));
+        let Some(base) = base()? else { return Ok(u64::MAX) };
+        let floor = base.index.max(Mark::Indexes.read_or_restart(folder)?);
+        self.open.take_if(|(name, _)| name.from <= floor);
+        self.indexed.retain(|(_, to)| *to > floor && base.writers == Writers::Earlier);
+        covered.extend(&self.indexed);
+        let (Share::All { applied: through } | Share::Overdue { through }) = share;
+        // The newest hole comes first, so that files which no node has do not hold up new ones.
+        let (mut holes, mut has_written) = (lists::holes(covered.iter().copied(), floor, through), false);
+        for _ in 0..PAGES_MAX {
+            let Some((from, to)) = holes.pop() else { break };
+            let (end, named) = named_files(&view(), (from, to))?;
+            holes.extend((end < to).then_some((end + 1, to)));
+            let written = self.archive((from, end), &named, base.writers, copier)?;
+            has_written |= !written.is_empty();
+            covered.extend(written);
         }
-        drop(view);
-        for (first, new) in partitions {
-            let partition = copier.partition(first);
-            let missing = copier.copy_files(&partition, &copier.record_new(&partition, &new)?)?;
-            self.waiting.extend(new.into_iter().filter(|(id, _)| missing.contains(id)));
+        let reached = lists::reach(covered, floor);
+        if has_written || matches!(share, Share::All { .. }) {
+            let mark = if base.writers == Writers::Current { Mark::Lists } else { Mark::Indexes };
+            mark.raise(folder, reached.min(base.archived))?;
         }
-        let now = self.waiting.values().min().map_or(self.read, |first| first - 1);
-        if now.min(archived) > before {
-            copier.lock.confirm()?;
-            set_reached(copier.folder, now.min(archived))?;
+        if matches!(share, Share::All { .. }) {
+            self.backfill(base.writers, copier)?;
         }
-        self.backfill(copier)?;
-        Ok(now)
+        Ok(reached)
     }
 
-    fn read_journal(&mut self, view: &StateView) -> Result<(), BackupError> {
-        for _ in 0..PAGES_MAX {
-            let rows =
-                if self.waiting.len() < WAITING_MAX { view.journal(self.read, ROWS)? } else { Vec::new() };
-            let Some(last) = rows.last() else { break };
-            self.read = last.index;
-            for row in rows {
-                if let Some(id) = row.entity.as_ref().and_then(referenced::id_of) {
-                    self.waiting.entry(id).or_insert(row.index);
+    /// Copies the files that a range of entries has `named`, and records them. Returns the parts that are then covered.
+    fn archive(
+        &mut self,
+        (mut from, to): Range,
+        named: &[(u64, Id)],
+        writers: Writers,
+        copier: &mut Copier<'_>,
+    ) -> Result<Vec<Range>, BackupError> {
+        let (mut entries, mut covered) = (Index::new(), Vec::new());
+        for (at, id) in named {
+            let state = match entries.get(id) {
+                Some(known) => Some(known.state.clone()),
+                None => copier.add(id)?,
+            };
+            let is_lacking = state.is_none();
+            entries.extend(state.map(|state| (*id, IndexEntry { referenced_at: *at, state })));
+            if is_lacking || entries.len() >= LIST_FILES_MAX {
+                let range = (from, at - u64::from(is_lacking));
+                covered.extend(self.record(range, std::mem::take(&mut entries), writers, copier)?);
+                from = at + 1;
+            }
+        }
+        covered.extend(self.record((from, to), entries, writers, copier)?);
+        Ok(covered)
+    }
+
+    /// Records that the target has the files of a range, and returns the range unless it is empty.
+    fn record(
+        &mut self,
+        (from, to): Range,
+        entries: Index,
+        writers: Writers,
+        copier: &mut Copier<'_>,
+    ) -> Result<Option<Range>, BackupError> {
+        if from > to {
+            return Ok(None);
+        }
+        copier.progress.observer.step("list")?;
+        let found = entries.iter().filter(|(_, entry)| entry.state == FileState::Wanted);
+        let found = Vec::from_iter(found.map(|(id, _)| *id));
+        match writers {
+            Writers::Current => self.write_list((from, to), entries, copier)?,
+            Writers::Earlier => {
+                let mut partitions: BTreeMap<u8, Index> = BTreeMap::new();
+                for (id, entry) in entries {
+                    partitions.entry(id[0]).or_default().insert(id, entry);
                 }
+                for (first, added) in partitions {
+                    copier.partition(first, writers).with(added).change(|_, _| Ok(()))?;
+                }
+                self.indexed.push((from, to));
+            }
+        }
+        // A file that was there already may have been pruned before this record protected it.
+        for id in &found {
+            copier.add(id)?;
+        }
+        Ok(Some((from, to)))
+    }
+
+    fn write_list(&mut self, (from, to): Range, new: Index, copier: &Copier<'_>) -> Result<(), BackupError> {
+        let (folder, set) = (copier.folder, copier.recipients.name());
+        let shorter =
+            self.open.take_if(|(name, entries)| name.to + 1 == from && entries.len() < LIST_FILES_MAX);
+        let (shorter, mut entries) = shorter.map_or((None, Index::new()), |(name, old)| (Some(name), old));
+        partition::merge(&mut entries, new);
+        let name = Name { from: shorter.as_ref().map_or(from, |shorter| shorter.from), to, set };
+        if name.create(folder, &entries)? {
+            copier.progress.observer.step("list in place")?;
+            folder.medium().remove(&Vec::from_iter(shorter.map(|shorter| shorter.path(folder))))?;
+            if self.open.as_ref().is_none_or(|(open, _)| open.to < to) {
+                self.open = Some((name, entries));
             }
         }
         Ok(())
     }
 
-    /// Backfills one partition per turn: copies the files that a backup had to omit or that a scrub found
+    /// Backfills one partition per turn: copies the files that a backup had to omit or that a check found
     /// damaged, if the node has them now.
-    fn backfill(&mut self, copier: &mut Copier<'_>) -> Result<(), BackupError> {
-        let partition = copier.partition(self.partition);
+    fn backfill(&mut self, writers: Writers, copier: &mut Copier<'_>) -> Result<(), BackupError> {
+        let partition = copier.partition(self.partition, writers);
         let stat = partition.stat()?;
         if stat.as_ref() == self.complete.get(&self.partition) {
             self.partition = self.partition.wrapping_add(1);
             return Ok(());
         }
         let index = match partition.index() {
-            // The next update rebuilds a damaged index.
+            // The next backup rebuilds a damaged index.
             Err(BackupError::Damaged { .. }) => BTreeMap::new(),
             other => other?,
         };
@@ -127,11 +195,28 @@ impl FileArchiver {
         let wanted = index
             .iter()
             .filter(|(id, entry)| !entry.is_intact() && copier.store.is_some_and(|store| store.has(id)));
-        let wanted: Vec<Id> = wanted.map(|(id, _)| *id).take(BACKFILL_MAX).collect();
-        let missing = copier.copy_files(&partition, &wanted)?;
+        let wanted = Vec::from_iter(wanted.map(|(id, entry)| (*id, entry.referenced_at)).take(BACKFILL_MAX));
+        let missing = copier.repair(&partition, &wanted)?;
         if wanted.len() < BACKFILL_MAX || !missing.is_empty() {
             self.partition = self.partition.wrapping_add(1);
         }
         Ok(())
     }
+}
+
+/// Reads a page of a range of the journal. Returns its last index, and the files that it names and that are still referenced.
+fn named_files(view: &StateView, (from, to): Range) -> Result<(u64, Vec<(u64, Id)>), BackupError> {
+    let count = usize::try_from(to - from + 1).map_or(ROWS, |count| count.min(ROWS));
+    let (rows, mut named) = (view.journal(from - 1, count)?, Vec::new());
+    let Some(last) = rows.last().filter(|last| last.index == from - 1 + rows.len() as u64) else {
+        return Err(BackupError::damaged("journal", format!("a row from {from} on is missing")));
+    };
+    for row in &rows {
+        if let Some(id) = row.entity.as_ref().and_then(referenced::id_of)
+            && referenced::contains(view, &id)?
+        {
+            named.push((row.index, id));
+        }
+    }
+    Ok((last.index, named))
 }

@@ -4,7 +4,8 @@
 //! - `partition`: the on-disk layout, and the index of each partition.
 //! - [`copy`]: copying files to the target during a backup.
 //! - [`follow`]: copying new files between backups, by following the journal.
-//! - [`maintenance`]: pruning, scrubbing and verification.
+//! - [`lists`]: the record of those new files.
+//! - [`inventory`]: comparing what should exist with what does. [`prune`], `pull` and [`verify`] rest on it.
 //! - [`referenced`]: finding the files that a state references.
 //! - [`sample`]: noticing quickly that files are gone.
 //!
@@ -19,14 +20,17 @@
 
 pub mod copy;
 pub mod follow;
-pub mod maintenance;
+pub mod inventory;
+pub mod lists;
 mod partition;
+pub mod prune;
+pub(super) mod pull;
 pub mod referenced;
 pub mod sample;
+pub mod verify;
 
 use super::{BackupError, crypt::Identities, target::Folder};
 use okno_storage::files::Id;
-use partition::Partition;
 use std::{
     io::{self, Read},
     path::PathBuf,
@@ -35,12 +39,9 @@ use std::{
 /// Returns the paths of a file's stored copies, one for each recipient set that it was written for. Works
 /// without the partition indexes.
 pub fn locations(folder: &Folder, id: &Id) -> Result<Vec<PathBuf>, BackupError> {
-    locations_in(folder, &partition::recipient_sets(folder)?, id)
-}
-
-fn locations_in(folder: &Folder, sets: &[String], id: &Id) -> Result<Vec<PathBuf>, BackupError> {
     let mut found = Vec::new();
-    for location in sets.iter().map(|set| Partition::of(folder, set, id[0]).file_path(id)) {
+    for set in partition::recipient_sets(folder)? {
+        let location = partition::file_path(folder, &set, id);
         found.extend(folder.medium().stat(&location)?.map(|_| location));
     }
     Ok(found)

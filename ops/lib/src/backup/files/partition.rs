@@ -7,17 +7,20 @@
 //!     <sha-256>[.age]   one stored file
 //!     index             one line per file: id, log entry, state[, stored size and SHA-256];
 //!                       the last line is the SHA-256 of all the others
-//!     new/<number>      later entries in the same form, until the next change merges them into the index
-//!     lock              held while the index, and the files it describes, are changed
+//!     new/<number>      later entries in the same form, which version 0.4.0 writes; a change merges them into the index
+//!     lock lock.lease/  held while the index, and the files it describes, are changed
 //! files/<recipients>/ab.used   the partition has an index, so a missing one is a loss; it also records such a loss
 //! ```
 //!
-//! Invariant: a file is added to the index before it is moved into place, so pruning knows about every stored
-//! file.
+//! A file is written before it is recorded. One that no record knows counts as referenced (see `inventory`).
 
-use crate::backup::medium::Stat;
 use crate::backup::{
-    BackupError, crypt::PLAIN, lock::Held, medium::Medium, objects::StoredForm, target::Folder,
+    BackupError,
+    crypt::PLAIN,
+    lock::{WorkLock, Writers},
+    medium::{self, Medium, Stat},
+    objects::StoredForm,
+    target::Folder,
 };
 use okno_storage::files::Id;
 use sha2::{Digest, Sha256};
@@ -28,19 +31,15 @@ use std::{
 };
 
 const INDEX: &str = "index";
-const LISTS: &str = "new";
-/// The size up to which an index or its last list is rewritten for a new file. The tests' tiny indexes get lists too.
-const REWRITTEN_BYTES_MAX: u64 = if cfg!(test) { 100 } else { 12_000 };
+const APPENDS: &str = "new";
 const USED: &str = "used";
 const USED_TEXT: &[u8] = b"This partition has an index.\n";
 const LOST_TEXT: &[u8] = b"This partition lost its index, and the new one is incomplete.\n";
-/// For more files than this, one listing of the partition is cheaper than asking for each.
-const ASKED_SINGLY_MAX: usize = 32;
 
 /// The state of one file on the target.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FileState {
-    /// The file is needed but not stored yet, because the node did not have it or was interrupted.
+    /// The file is needed, and no stored form of it is known. Usually the node did not have it.
     Wanted,
     Intact(StoredForm),
     /// The file was written in this form, but the stored bytes no longer match it.
@@ -66,117 +65,104 @@ pub struct Partition {
     medium: Medium,
     path: PathBuf,
     encrypted: bool,
+    writers: Writers,
+    /// The entries of the folder's lists that belong here. They count as part of the index.
+    added: Index,
+}
+
+pub fn is_set(name: &str) -> bool {
+    name == PLAIN || !name.is_empty() && name.bytes().all(|b| b.is_ascii_hexdigit())
 }
 
 /// Returns the names of the recipient sets for which files have been written.
 pub fn recipient_sets(folder: &Folder) -> Result<Vec<String>, BackupError> {
     let mut all = folder.medium().names(&folder.files())?;
-    all.retain(|name| name == PLAIN || name.bytes().all(|b| b.is_ascii_hexdigit()));
+    all.retain(|name| is_set(name));
     Ok(all)
 }
 
-/// Returns every existing or lost partition of every recipient set.
-pub fn all(folder: &Folder) -> Result<Vec<Partition>, BackupError> {
-    let mut all = Vec::new();
+/// Returns the first byte and the recipient set of every existing or lost partition.
+pub fn all(folder: &Folder) -> Result<BTreeSet<(u8, String)>, BackupError> {
+    let mut all = BTreeSet::new();
     for set in recipient_sets(folder)? {
-        let names = folder.medium().names(&folder.files().join(&set))?;
-        for name in BTreeSet::from_iter(names.iter().map(|name| name.trim_end_matches(&format!(".{USED}")))) {
-            if let Ok([first]) = hex::decode(name).as_deref() {
-                all.push(Partition::of(folder, &set, *first));
+        for name in folder.medium().names(&folder.files().join(&set))? {
+            if let Ok([first]) = hex::decode(name.trim_end_matches(&format!(".{USED}"))).as_deref() {
+                all.insert((*first, set.clone()));
             }
         }
     }
     Ok(all)
 }
 
+pub fn file_path(folder: &Folder, set: &str, id: &Id) -> PathBuf {
+    Partition::of(folder, set, id[0], Writers::Current).file_path(id)
+}
+
 impl Partition {
-    pub fn of(folder: &Folder, set: &str, first: u8) -> Self {
+    pub fn of(folder: &Folder, set: &str, first: u8, writers: Writers) -> Self {
         let path = folder.files().join(set).join(hex::encode([first]));
-        Self { medium: folder.medium().clone(), path, encrypted: set != PLAIN }
+        Self { medium: folder.medium().clone(), path, encrypted: set != PLAIN, writers, added: Index::new() }
     }
 
-    /// Returns the same partition in another folder than its `own`.
-    pub fn twin_in(&self, own: &Folder, other: &Folder) -> Self {
-        let path = other.path().join(self.path.strip_prefix(own.path()).unwrap_or(&self.path));
-        Self { medium: other.medium().clone(), path, encrypted: self.encrypted }
+    /// Adds entries to those of the stored index. The next change stores them.
+    pub fn with(self, added: Index) -> Self {
+        Self { added, ..self }
     }
 
-    pub fn is_of(&self, set: &str) -> bool {
-        self.path.parent().is_some_and(|up| up.ends_with(set))
+    /// Returns the sizes of the stored files.
+    pub fn listing(&self) -> Result<BTreeMap<Id, u64>, BackupError> {
+        let id_of = |path: &PathBuf| {
+            let name = path.file_name()?.to_str().filter(|_| path.parent() == Some(&self.path))?;
+            let (digits, mut id) = (if self.encrypted { name.strip_suffix(".age")? } else { name }, [0; 32]);
+            hex::decode_to_slice(digits, &mut id).ok().map(|()| id)
+        };
+        let sizes = self.medium.sizes(&self.path)?;
+        Ok(sizes.into_iter().filter_map(|(path, size)| Some((id_of(&path)?, size))).collect())
     }
 
-    /// Returns the sizes of those of the given files that are stored, and possibly of others.
-    pub fn sizes(
-        &self,
-        ids: impl ExactSizeIterator<Item = Id>,
-    ) -> Result<BTreeMap<PathBuf, u64>, BackupError> {
-        if ids.len() > ASKED_SINGLY_MAX {
-            return self.medium.sizes(&self.path);
-        }
-        let mut sizes = BTreeMap::new();
-        for path in ids.map(|id| self.file_path(&id)) {
-            sizes.extend(self.medium.stat(&path)?.map(|found| (path, found.size)));
-        }
-        Ok(sizes)
+    pub fn remove_abandoned(&self) -> Result<(), BackupError> {
+        self.medium.remove_abandoned(&self.path, medium::is_temporary)
     }
 
     pub fn file_path(&self, id: &Id) -> PathBuf {
         self.path.join(format!("{}{}", hex::encode(id), if self.encrypted { ".age" } else { "" }))
     }
 
-    /// Returns the size and time of the index without its lists.
+    pub fn index_path(&self) -> PathBuf {
+        self.path.join(INDEX)
+    }
+
+    /// Returns the size and time of the index file.
     pub fn stat(&self) -> Result<Option<Stat>, BackupError> {
-        self.medium.stat(&self.path.join(INDEX))
+        self.medium.stat(&self.index_path())
     }
 
-    fn lists(&self) -> Result<Vec<u64>, BackupError> {
-        Ok(self.medium.names(&self.path.join(LISTS))?.iter().filter_map(|name| name.parse().ok()).collect())
+    fn appends(&self) -> Result<Vec<PathBuf>, BackupError> {
+        let names = self.medium.names(&self.path.join(APPENDS))?;
+        let numbered = names.iter().filter(|name| name.parse::<u64>().is_ok());
+        Ok(numbered.map(|name| self.path.join(APPENDS).join(name)).collect())
     }
 
-    fn list_path(&self, number: u64) -> PathBuf {
-        self.path.join(LISTS).join(format!("{number:08}"))
-    }
-
-    /// Reads the partition's index with its lists. It is empty if there never was one. It grows with the files, so no size means damage.
+    /// Reads the partition's index. It is empty if there never was one. It grows with the files, so no size means damage.
     pub fn index(&self) -> Result<Index, BackupError> {
+        let mut index = self.stored()?;
+        fill(&mut index, self.added.clone());
+        Ok(index)
+    }
+
+    fn stored(&self) -> Result<Index, BackupError> {
         let mut later = Index::new();
-        // The lists come first, because one that vanishes meanwhile is in the index by then.
-        for path in self.lists()?.into_iter().map(|number| self.list_path(number)) {
+        // The later entries come first, because a file of them that vanishes meanwhile is in the index by then.
+        for path in self.appends()? {
             if let Some(bytes) = self.medium.read(&path, u64::MAX)? {
-                merge(
-                    &mut later,
-                    decode(&bytes).ok_or_else(|| {
-                        BackupError::damaged(path.display().to_string(), "does not match its SHA-256")
-                    })?,
-                );
+                let damaged =
+                    || BackupError::damaged(path.display().to_string(), "does not match its SHA-256");
+                merge(&mut later, decode(&bytes).ok_or_else(damaged)?);
             }
         }
         let mut index = self.merged()?;
         merge(&mut index, later);
         Ok(index)
-    }
-
-    /// Takes the lock for [`Self::append`]. Returns `None` if the index is small or lost, which is a case for [`Self::change`].
-    pub fn lock_if_large(&self) -> Result<Option<Held>, BackupError> {
-        self.stat()?
-            .filter(|index| index.size > REWRITTEN_BYTES_MAX)
-            .map(|_| Held::wait_for(&self.medium, &self.path.join("lock")))
-            .transpose()
-    }
-
-    /// Adds entries at a cost that does not depend on the size of the index.
-    pub fn append(&self, held: &Held, entries: Index) -> Result<(), BackupError> {
-        self.medium.make_folder(&self.path.join(LISTS))?;
-        let last = self.lists()?.pop().unwrap_or(0);
-        let open = self
-            .medium
-            .read(&self.list_path(last), u64::MAX)?
-            .filter(|bytes| bytes.len() as u64 <= REWRITTEN_BYTES_MAX)
-            .and_then(|bytes| decode(&bytes));
-        let (path, mut list) = (self.list_path(last + u64::from(open.is_none())), open.unwrap_or_default());
-        merge(&mut list, entries);
-        held.confirm()?;
-        self.medium.write(&path, encode(&list).as_bytes())
     }
 
     fn merged(&self) -> Result<Index, BackupError> {
@@ -211,15 +197,15 @@ impl Partition {
     /// wait for it, and it must confirm the lock before it changes a file.
     ///
     /// A damaged index is replaced by an empty one, and the loss is recorded. The next backup then rewrites the files
-    /// that are still referenced; the others are never pruned.
+    /// that are still referenced, and pruning records the others again.
     pub fn change<T>(
         &self,
-        change: impl FnOnce(&mut Index, &Held) -> Result<T, BackupError>,
+        change: impl FnOnce(&mut Index, &WorkLock) -> Result<T, BackupError>,
     ) -> Result<T, BackupError> {
         self.medium.make_folder(&self.path)?;
-        let held = Held::wait_for(&self.medium, &self.path.join("lock"))?;
+        let held = WorkLock::wait_for(&self.medium, &self.path.join("lock"), self.writers)?;
         let mark = self.path.with_extension(USED);
-        let before = match self.index() {
+        let before = match self.stored() {
             Err(error @ BackupError::Damaged { .. }) => {
                 tracing::warn!(%error, "the index of a shelf of files is begun anew");
                 self.medium.write(&mark, LOST_TEXT)?;
@@ -228,13 +214,14 @@ impl Partition {
             other => Some(other?),
         };
         let mut index = before.clone().unwrap_or_default();
-        let lists = Vec::from_iter(self.lists()?.into_iter().map(|number| self.list_path(number)));
-        // A list that outlived the change would undo it.
-        if !lists.is_empty() {
+        let appends = self.appends()?;
+        // Later entries that outlived the change would undo it.
+        if !appends.is_empty() {
             held.confirm()?;
             self.medium.write(&self.path.join(INDEX), encode(&index).as_bytes())?;
-            self.medium.remove(&lists)?;
+            self.medium.remove(&appends)?;
         }
+        fill(&mut index, self.added.clone());
         let changed = change(&mut index, &held)?;
         if before.as_ref() != Some(&index) {
             held.confirm()?;
@@ -250,7 +237,7 @@ impl Partition {
 }
 
 /// Applies later entries. One that only wants a file leaves its state as it is.
-fn merge(index: &mut Index, later: Index) {
+pub fn merge(index: &mut Index, later: Index) {
     for (id, IndexEntry { referenced_at, state }) in later {
         let entry = index.entry(id).or_insert(IndexEntry { referenced_at, state: FileState::Wanted });
         entry.referenced_at = entry.referenced_at.max(referenced_at);
@@ -260,7 +247,18 @@ fn merge(index: &mut Index, later: Index) {
     }
 }
 
-fn encode(index: &Index) -> String {
+/// Adds entries whose writer held no lock. They never replace a known state, because the file may have been written again since.
+pub fn fill(index: &mut Index, added: Index) {
+    for (id, IndexEntry { referenced_at, state }) in added {
+        let entry = index.entry(id).or_insert(IndexEntry { referenced_at, state: FileState::Wanted });
+        entry.referenced_at = entry.referenced_at.max(referenced_at);
+        if entry.state == FileState::Wanted {
+            entry.state = state;
+        }
+    }
+}
+
+pub fn encode(index: &Index) -> String {
     let mut text = String::new();
     for (id, IndexEntry { referenced_at, state }) in index {
         let state = match state {
@@ -275,7 +273,7 @@ fn encode(index: &Index) -> String {
     text + &sum + "\n"
 }
 
-fn decode(bytes: &[u8]) -> Option<Index> {
+pub fn decode(bytes: &[u8]) -> Option<Index> {
     let (lines, sum) = bytes.split_at_checked(bytes.len().checked_sub(65)?)?;
     if sum.strip_suffix(b"\n")? != hex::encode(Sha256::digest(lines)).as_bytes() {
         return None;

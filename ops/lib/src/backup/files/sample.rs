@@ -1,7 +1,7 @@
 //! A sample of the newest backup's scans and forms. The indexes are too large to read in every survey, and they vanish
 //! together with their files, so the sample is what shows that many files are gone.
 
-use super::partition::Partition;
+use super::partition;
 use crate::backup::{
     BackupError,
     manifest::Manifest,
@@ -37,7 +37,7 @@ pub fn loss(folder: &Folder, backup: &Manifest) -> Result<Option<String>, Backup
     };
     let mut missing = 0;
     for id in sample.files.iter().filter_map(|text| Id::try_from(hex::decode(text).ok()?).ok()) {
-        let path = Partition::of(folder, &backup.recipients_name, id[0]).file_path(&id);
+        let path = partition::file_path(folder, &backup.recipients_name, &id);
         missing += usize::from(folder.medium().stat(&path)?.is_none());
     }
     let (all, id) = (sample.files.len(), &backup.id);

@@ -1,13 +1,19 @@
-//! The background task for the file archive. The node that writes the log archive also writes this one, on a
-//! separate thread.
+//! The background task for the file archive. It has a thread of its own, so that a large file cannot delay the log, and it
+//! chooses its writer by the same rule as the log archive (`archiving`).
 
-use super::{BackupAlarm, BackupTasks, Cancellable, Node};
+use super::{BackupAlarm, BackupTasks, Node, Task, archiving::Turns, rank};
 use crate::backup::{
-    BackupError, NoObserver, Phase,
-    files::{copy::Copier, follow::FileArchiver, maintenance},
+    BackupError, NoObserver, Observer, Phase,
+    files::{
+        copy::Copier,
+        follow::{Base, FileArchiver, Share},
+        inventory::{self, Check},
+    },
+    lock::Writers,
     objects::Progress,
-    target::{Folder, Work, WorkLock},
-    throttle::{self, Throttle},
+    planted::{self, Planted},
+    target::Folder,
+    throttle,
 };
 use std::time::{Duration, Instant};
 
@@ -15,83 +21,90 @@ use std::time::{Duration, Instant};
 /// the file from another member first.
 const LAG_MAX: Duration = Duration::from_secs(300);
 /// The approximate limit at which counting a backup's missing files stops.
-const COUNTED_MAX: usize = 1_000;
+const COUNTED_MAX: u64 = 1_000;
+
+/// The state of the task between its turns.
+#[derive(Default)]
+pub struct FilesTask {
+    writer: FileArchiver,
+    turns: Turns,
+    /// A log index that the archive has yet to reach, and the time at which it became the goal.
+    goal: Option<(u64, Instant)>,
+}
 
 impl<N: Node> BackupTasks<N> {
     /// Archives new files until stopped.
     pub fn run_file_archive(&self) {
-        if !self.settings.archive {
-            return;
-        }
         throttle::lower_priority();
-        let mut writer = None;
-        // A log index that the archive has yet to reach, and the time at which it became the goal.
-        let mut goal = (0, Instant::now());
-        while self.pause(self.settings.archive_every) {
-            let applied = self.node.applied();
-            let caught_up = match self.files_turn(&mut writer) {
-                Ok(reached) => reached.is_none_or(|reached| reached >= goal.0),
-                Err(error) => {
-                    tracing::warn!(%error, "new files are not archived");
-                    writer = None;
-                    false
-                }
-            };
-            if caught_up {
-                goal = (applied, Instant::now());
-            }
-            let lag = goal.1.elapsed();
-            self.state().files_behind =
-                (lag > LAG_MAX).then(|| format!("a file of {} s ago is not archived", lag.as_secs()));
+        let mut task = FilesTask::default();
+        while self.settings.archive && self.pause(Task::Files, self.settings.archive_every) {
+            self.files_turn(&mut task, &NoObserver);
         }
     }
 
-    /// Runs one cycle of the file archive. Returns the log index reached, or `None` if this node is not
-    /// currently the writer.
-    fn files_turn(&self, writer: &mut Option<(WorkLock, FileArchiver)>) -> Result<Option<u64>, BackupError> {
-        let backup = {
-            let state = self.state();
-            state.newest.as_ref().filter(|_| state.archiving).map(|newest| (newest.index, state.archived))
+    /// Runs one turn: copies the new files that fall to this node.
+    pub fn files_turn(&self, task: &mut FilesTask, observer: &dyn Observer) {
+        let applied = self.node.applied();
+        let overdue = task.turns.overdue(applied);
+        let share = if rank(&self.node.member_view()) == Some(0) {
+            Share::All { applied }
+        } else {
+            Share::Overdue { through: if planted::is(Planted::NobodyStandsIn) { 0 } else { overdue } }
         };
-        let Some(backup) = backup else {
-            *writer = None;
-            return Ok(None);
-        };
-        let folder = self.folder()?;
-        let (lock, archiver) = match writer {
-            Some(writer) => writer,
-            None => {
-                let holder = format!("node {}, process {}", self.node.member_view().own, std::process::id());
-                writer.insert((folder.lock_exclusive(Work::Files, &holder)?, FileArchiver::default()))
-            }
-        };
-        let observer = Cancellable { stop: &self.stop, inner: &NoObserver };
-        let throttle = Throttle::new(self.settings.rate.as_u64());
-        let progress = Progress { observer: &observer, throttle, phase: Phase::Blobs, done: 0, total: 0 };
-        let (recipients, store) = (&self.recipients, self.node.store());
-        let appends = self
-            .state()
-            .newest
-            .as_ref()
-            .is_some_and(|newest| newest.format > crate::backup::manifest::FORMAT_WITHOUT_LISTS);
-        let mut copier = Copier { appends, folder: &folder, lock, recipients, store, progress };
-        archiver.turn(|| self.node.view(), backup, &mut copier).map(Some)
+        let reached = self.write_files(&mut task.writer, share, &self.watched(Task::Files, observer));
+        let reached = reached.unwrap_or_else(|error| {
+            tracing::warn!(%error, "new files are not archived");
+            task.writer = FileArchiver::default();
+            0
+        });
+        task.goal = task.goal.filter(|(goal, _)| reached < *goal).or(Some((applied, Instant::now())));
+        let lag = task.goal.map_or(Duration::ZERO, |(_, since)| since.elapsed());
+        self.state().files_behind =
+            (lag > LAG_MAX).then(|| format!("a file of {} s ago is not archived", lag.as_secs()));
     }
 
-    /// Raises or clears the alarm for files that the newest backup is missing.
+    /// Returns the log index up to which the target has all new files, or `u64::MAX` if this node has none to archive.
+    fn write_files(
+        &self,
+        writer: &mut FileArchiver,
+        share: Share,
+        observer: &dyn Observer,
+    ) -> Result<u64, BackupError> {
+        let folder = self.folder()?;
+        if !self.may_archive() || !self.state().compared.is_own {
+            return Ok(u64::MAX);
+        }
+        let base = || {
+            self.refresh(&folder)?;
+            let level = self.node.view().level()?;
+            let state = self.state();
+            let base = match &state.newest {
+                Some(newest) => Some((newest.index, Writers::beside(Some(newest)))),
+                None => self.continues.map(|after| (after, Writers::at_level(level))),
+            };
+            Ok(base.map(|(index, writers)| Base { index, writers, archived: state.archived }))
+        };
+        let progress = Progress::new(observer, self.settings.rate.as_u64(), Phase::Blobs);
+        let (recipients, store) = (&self.recipients, self.node.store());
+        let mut copier = Copier { folder: &folder, recipients, store, progress };
+        writer.turn(|| self.node.view(), base, share, &mut copier)
+    }
+
+    /// Compares the newest backup's files with a listing, and raises or clears the alarm for those that the target lacks.
     ///
     /// A backup completes even if some files are missing, so that they do not hold up everything else. The
     /// alarm stays active until the archive has copied them or a later backup no longer references them.
-    pub(super) fn update_missing_files_alarm(&self, folder: &Folder) {
-        let Some(newest) = self.state().newest.clone() else { return };
-        let reason = match maintenance::lacking(folder, &newest, COUNTED_MAX) {
-            Ok(0) => None,
-            Ok(count) => {
-                Some(format!("{count} or more files of backup {} are not on the target yet", newest.id))
+    pub(super) fn update_missing_files_alarm(&self, folder: &Folder, observer: &dyn Observer) {
+        let Some(newest) = self.state().newest.as_ref().map(|newest| newest.id.clone()) else { return };
+        let check = Check { reads: false, marks: true, lacking_max: COUNTED_MAX };
+        let reason = match inventory::check(folder, check, &mut Progress::new(observer, 0, Phase::Blobs)) {
+            Ok(found) if found.lacking == 0 => found.doubt,
+            Ok(found) => {
+                Some(format!("{} or more files of backup {newest} are not on the target yet", found.lacking))
             }
             Err(error) => Some(error.to_string()),
         };
-        self.state().missing_files_at = reason.is_some().then(Instant::now);
+        self.state().recount_at = reason.is_some().then(|| Instant::now() + super::RETRY_AFTER);
         self.node.alarm(BackupAlarm::Failed, reason);
     }
 }

@@ -4,7 +4,7 @@
 //! The target is read first, and then the cluster is asked how far it has committed. In the other order, a healthy cluster
 //! that has gone on would be accused.
 
-use super::{BackupTasks, Node};
+use super::{BackupTasks, Node, Sign, Task};
 use crate::{
     backup::{
         BackupError, archive,
@@ -16,13 +16,12 @@ use crate::{
     },
     standby::site::Site,
 };
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use uuid::Uuid;
 
 /// The interval between comparisons, and (`RETRY_AFTER`) the pause while the cluster has no leader.
 const INTERVAL: Duration = Duration::from_secs(3);
 const RETRY_AFTER: Duration = Duration::from_millis(100);
-const SILENCE_MAX: Duration = Duration::from_secs(60);
 /// The number of the newest segments that are compared.
 const SEGMENTS_MAX: usize = 200;
 
@@ -39,31 +38,28 @@ struct Mark {
 pub(super) struct Compared {
     /// True once a comparison has ended, or has failed to read the target.
     is_tried: bool,
-    /// When the target was last read, or found unavailable, and (`error`) why the last reading failed.
-    answered: Option<Instant>,
-    error: Option<String>,
     /// The first index of the newest segment, and the end of the ledger, as last compared.
     segment: u64,
     ledger: u64,
     /// True once no successor was found. A cluster that is running is not the one that was replaced.
     is_current: bool,
+    /// True once a comparison has found nothing but this cluster's history.
+    pub is_own: bool,
 }
 
 impl<N: Node> BackupTasks<N> {
     /// Compares the histories until stopped.
     pub fn run_history(&self) {
+        self.node.report(0, Task::History, Sign::Alive);
         loop {
             // An unavailable target has its own alarm.
             let outcome = self.folder().map(|folder| self.compare_history(&folder));
             let is_waiting = matches!(outcome, Ok(Ok(false))) && !self.node.is_forked();
-            let mut state = self.state();
-            state.compared.is_tried |= !is_waiting;
-            state.compared.error = outcome.ok().and_then(Result::err).map(|error| error.to_string());
-            if state.compared.error.is_none() {
-                state.compared.answered = Some(Instant::now());
-            }
-            drop(state);
-            if !self.pause(if is_waiting { RETRY_AFTER } else { INTERVAL }) {
+            self.state().compared.is_tried |= !is_waiting;
+            let failure = outcome.ok().and_then(Result::err);
+            let failure = failure.map(|error| format!("{error}, so a revert would go unnoticed"));
+            self.node.report(0, Task::History, Sign::Turn(failure));
+            if !self.pause(Task::History, if is_waiting { RETRY_AFTER } else { INTERVAL }) {
                 return;
             }
         }
@@ -71,15 +67,6 @@ impl<N: Node> BackupTasks<N> {
 
     pub fn has_compared(&self) -> bool {
         self.state().compared.is_tried
-    }
-
-    /// Says why the histories were not compared within `first` after the start, or else for a minute. A hung share stops
-    /// every thread that could say so.
-    pub fn silence(&self, first: Duration) -> Option<String> {
-        let Compared { answered, error, .. } = &self.state().compared;
-        let is_silent = answered.map_or(self.begun.elapsed() > first, |at| at.elapsed() > SILENCE_MAX);
-        is_silent
-            .then(|| error.clone().unwrap_or_else(|| format!("{} does not respond", self.target().display())))
     }
 
     /// Returns true if the target holds nothing but this cluster's history. Tells the node if it proves the opposite.
@@ -116,7 +103,7 @@ impl<N: Node> BackupTasks<N> {
             return Ok(false);
         }
         let compared = &mut self.state().compared;
-        (compared.segment, compared.ledger) = (segment, ledger);
+        (compared.segment, compared.ledger, compared.is_own) = (segment, ledger, true);
         Ok(true)
     }
 

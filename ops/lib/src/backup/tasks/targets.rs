@@ -1,7 +1,7 @@
 //! Runs the backup tasks of all of a node's targets side by side. The targets are independent, so one that hangs or
 //! fails does not affect the other. Only what the node has once is combined: its alarms, metrics and retained log.
 
-use super::{BackupAlarm, BackupTasks, Figures, MemberView, Node};
+use super::{BackupAlarm, BackupTasks, Figures, MemberView, Node, Sign, Task};
 use crate::backup::{
     BackupError, BackupSection, Observer,
     archive::{LogSource, Position},
@@ -158,6 +158,12 @@ impl<N: Node> Node for OnTarget<N> {
     }
     fn is_forked(&self) -> bool {
         self.node.is_forked()
+    }
+    fn is_quarantined(&self) -> bool {
+        self.node.is_quarantined()
+    }
+    fn report(&self, _: usize, task: Task, sign: Sign) {
+        self.node.report(self.number, task, sign);
     }
     fn space(&self, directory: &Path) -> Option<(u64, u64)> {
         self.node.space(directory)

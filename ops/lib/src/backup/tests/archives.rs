@@ -143,3 +143,40 @@ fn entries_cut_before_they_were_archived_are_a_gap_until_the_next_backup() {
     let refused = fixture.restore(Until::Index(archived + 5), "between").expect_err("nowhere").to_string();
     assert!(refused.contains(&format!("reaches to entry {archived}")), "{refused}");
 }
+
+#[test]
+fn a_node_that_starts_keeps_its_log_until_it_knows_where_the_archive_ends() {
+    let host = super::host::Lone::new(Fixture::new(false));
+    let backup = host.fixture().take();
+    host.fixture().node.grow(100);
+    let (root, aside) = (host.settings().target, host.fixture().root.join("aside"));
+    fs::rename(&root, &aside).unwrap();
+    // A follower that is not the first to write has only what it sees on the target.
+    let (tasks, mut task) = (host.member(2).start(host.settings()), Default::default());
+    tasks.archive_turn(&mut task, &NoObserver);
+    assert_eq!(host.told().retained, 0);
+    fs::rename(&aside, &root).unwrap();
+    tasks.archive_turn(&mut task, &NoObserver);
+    assert_eq!(host.told().retained, backup.index);
+    tasks.archive_turn(&mut task, &NoObserver);
+    assert_eq!(host.told().retained, backup.index + 100);
+}
+
+#[test]
+fn two_writers_leave_an_archive_whose_end_every_reader_finds() {
+    let (section, _server) = okno_bucket::stand_in::empty_place();
+    for mut fixture in [Fixture::new(true), super::buckets::in_bucket(true, &section)] {
+        let (backup, folder) = (fixture.take(), fixture.folder());
+        let (mut writers, mut known) = ([fixture.archiver(), fixture.archiver()], 0);
+        for round in 0..12_usize {
+            fixture.node.grow(2);
+            writers[round / 2 % 2].turn(&fixture.node, &NoObserver).unwrap();
+            // A standby of version 0.4.0 lists only the segments that begin at the last one that it saw, or later.
+            let all = archive::all_segments(&folder, 1).unwrap();
+            let last = all.iter().filter(|name| name.from >= known).max_by_key(|name| name.to).unwrap();
+            assert_eq!(last.to, fixture.node.index());
+            known = last.from;
+        }
+        assert_eq!(fixture.verify(&backup.id).unwrap().archived_to, fixture.node.index());
+    }
+}

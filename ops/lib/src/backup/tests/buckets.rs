@@ -22,11 +22,11 @@ fn every_operation_works_in_a_bucket() {
     let (section, _server) = empty_place();
     let mut fixture = in_bucket(true, &section);
     let folder = fixture.folder();
+    fixture.node.raise(12);
     fixture.node.grow(100);
     let (early, lasting) = (fixture.node.upload("early"), fixture.node.upload("lasting"));
     let first = fixture.take();
     let mut archiver = fixture.archiver();
-    assert!(matches!(folder.lock_exclusive(Work::Archive, "other"), Err(BackupError::Busy { .. })));
     fixture.node.remove(&early);
     archiver.turn(&fixture.node, &NoObserver).expect("archived");
     let second = fixture.take();
@@ -181,12 +181,12 @@ fn a_directory_goes_on_while_the_bucket_beside_it_fails() {
     assert_eq!(targets.oldest(), None, "a backup may be under way");
     let first = targets.create(&NoObserver).expect("taken on both");
     assert_eq!(targets.oldest(), Some((first.time_ms, false)));
-    let mut writers = [None, None];
+    let mut writers = [0; 2].map(|_| crate::backup::tasks::LogTask::default());
     // Returns the index after which the node must retain the log, and the text of the alarm about the targets.
     let mut turn = || {
         lone.fixture().node.grow(5);
         for (tasks, writer) in targets.each().iter().zip(&mut writers) {
-            tasks.archive_turn(writer, &mut true);
+            tasks.archive_turn(writer, &NoObserver);
             tasks.check();
         }
         let alarm = lone.alarm_text(BackupAlarm::Target);
@@ -209,8 +209,6 @@ fn a_directory_goes_on_while_the_bucket_beside_it_fails() {
         "{error}"
     );
     server.set_fault(Fault::None);
-    // The lease that could not be released would expire by itself.
-    server.lose(&format!("p/{CLUSTER}/archive.lock"));
     let (retained, alarm) = turn();
     assert!(retained == 25 && !alarm.contains("bucket"), "{retained} {alarm}");
 }

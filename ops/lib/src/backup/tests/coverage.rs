@@ -40,7 +40,7 @@ fn a_gap_raises_an_alarm_until_a_backup_closes_it() {
     let ends = [0; 3].map(|_| fixture.work(5));
     fs::remove_file(fixture.segment(1)).unwrap();
     drop(fixture);
-    let busy = folder.lock_exclusive(Work::Backup, "another node").unwrap();
+    let busy = crate::backup::system::at_work(folder.lock_exclusive(Work::Backup, "another node").unwrap());
     assert!(after_check(&tasks, BackupAlarm::Gap).contains(&format!("(entry {})", ends[0])));
     drop(busy);
     assert_eq!(after_check(&tasks, BackupAlarm::Gap), "");
@@ -108,8 +108,8 @@ fn a_full_target_and_a_former_clusters_old_backups_are_named() {
     let (target, former) = (host.fixture().target.clone(), Uuid::from_u128(7));
     let old =
         Manifest { cluster: former, generation: 0, ..target.folder(CLUSTER).newest().unwrap().unwrap() };
-    let mut lock = target.folder(former).lock_exclusive(Work::Backup, "test").unwrap();
-    crate::backup::take::publish(&target.folder(former), &mut lock, &old, &NoObserver).unwrap();
+    let lock = target.folder(former).lock_exclusive(Work::Backup, "test").unwrap();
+    crate::backup::take::publish(&target.folder(former), &lock, &old, &NoObserver).unwrap();
     assert_eq!(after_check(&tasks, BackupAlarm::Upkeep), "");
     host.told().now_ms += 70 * DAY_MS;
     assert!(after_check(&tasks, BackupAlarm::Upkeep).contains(&former.to_string()));
@@ -204,7 +204,7 @@ fn lost_scans_raise_an_alarm_until_a_backup_writes_them_again() {
     };
     tasks.create(&NoObserver).unwrap();
     fs::remove_dir_all(folder.files()).unwrap();
-    let busy = folder.lock_exclusive(Work::Backup, "another node").unwrap();
+    let busy = crate::backup::system::at_work(folder.lock_exclusive(Work::Backup, "another node").unwrap());
     assert!(after_check(&tasks, BackupAlarm::Gap).contains("1 of 1 sampled scans and forms"));
     drop(busy);
     assert_eq!(after_check(&tasks, BackupAlarm::Gap), "");
@@ -246,8 +246,8 @@ fn without_a_lineage_a_replaced_cluster_closes_at_its_start_and_one_that_outlive
         let (own, other) = (folder.newest().unwrap().unwrap(), Target::of(&folder).folder(cluster));
         let created_ms = own.created_ms + later_ms;
         let first = Manifest { cluster, generation: 10, created_ms, genesis: hex::encode([0; 32]), ..own };
-        let mut lock = other.lock_exclusive(Work::Backup, "the restored cluster").unwrap();
-        crate::backup::take::publish(&other, &mut lock, &first, &NoObserver).unwrap();
+        let lock = other.lock_exclusive(Work::Backup, "the restored cluster").unwrap();
+        crate::backup::take::publish(&other, &lock, &first, &NoObserver).unwrap();
         assert_eq!(host.start(host.settings()).compare_history(&folder).unwrap(), !closes);
         assert_eq!(
             host.told().fork.as_ref().is_some_and(|proof| proof.contains(&cluster.to_string())),
@@ -290,7 +290,7 @@ fn a_restore_replaces_its_cluster_and_a_rehearsal_does_not_whatever_the_clocks_s
             software: vec![],
             ..own
         };
-        take::publish(&other, &mut other.lock_exclusive(Work::Backup, "test").unwrap(), &first, &NoObserver)
+        take::publish(&other, &other.lock_exclusive(Work::Backup, "test").unwrap(), &first, &NoObserver)
             .unwrap();
         let copy = Target::init(&root.join("copy")).unwrap();
         let options = pull::Options { policy: Policy::default(), now_ms: 0, before_ms: None };

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::backup::{
-    dropped::{Histories, LIST},
+    dropped::{Histories, LIST, Review},
     generation,
     ledger::Pending,
     restore::run,
@@ -10,9 +10,26 @@ use crate::backup::{
 use serde_json::json;
 use std::io::Write;
 
+#[derive(Default)]
+struct Seen(Option<(u64, u64)>, Option<String>);
+
+impl Review for Seen {
+    fn compare(&mut self, histories: Histories, list: &mut dyn Write) -> Result<(), BackupError> {
+        self.0 = Some((histories.restored.position()?.index, histories.latest.position()?.index));
+        list.write_all(b"listed").unwrap();
+        Ok(())
+    }
+    fn unread(&mut self, reason: String) {
+        self.1 = Some(reason);
+    }
+    fn finish(&mut self, _: &mut dyn Write) -> Result<Vec<serde_json::Value>, BackupError> {
+        Ok(vec![json!("close")])
+    }
+}
+
 /// Restores three nodes. Returns the last indexes of the two compared states and what was unread, if there was a review.
 fn reviewed(fixture: &Fixture, until: Until, into: &str) -> Option<(u64, u64, Option<String>)> {
-    let (folder, mut seen) = (fixture.folder(), None);
+    let (folder, mut review) = (fixture.folder(), Seen::default());
     let into = (1..=3).map(|id| (id, fixture.root.join(into).join(id.to_string()))).collect();
     let (identities, cluster) = (&fixture.identities, Uuid::new_v4());
     let plan = Plan {
@@ -26,16 +43,8 @@ fn reviewed(fixture: &Fixture, until: Until, into: &str) -> Option<(u64, u64, Op
         skip_software: false,
         accept_loss: false,
     };
-    let mut review = |histories: Histories, list: &mut dyn Write| {
-        seen = Some((
-            histories.restored.position()?.index,
-            histories.latest.position()?.index,
-            histories.unread,
-        ));
-        list.write_all(b"listed").unwrap();
-        Ok(vec![json!("close")])
-    };
     let restored = run(&plan, &NoObserver, false, Some(&mut review)).expect("restored");
+    let seen = review.0.map(|(restored, latest)| (restored, latest, review.1));
     for (id, data) in &plan.into {
         let pending = Pending::open(data).unwrap().expect("the node waits");
         if seen.is_some() {
@@ -103,5 +112,60 @@ fn the_archive_of_a_generation_without_backups_is_pruned_and_its_number_stays_ta
         drop(lock);
         assert_eq!(fixture.verify(&kept.id).expect("whole").archived_to, fixture.node.index());
         assert_eq!(generation::next(&folder, 1).expect("read").generation, 50);
+    }
+}
+
+#[test]
+fn a_later_cluster_that_cannot_be_read_is_named() {
+    let mut fixture = Fixture::new(false);
+    fixture.take();
+    let moment = fixture.work(2);
+    fixture.work(2);
+    let later = fixture.target.folder(Uuid::from_u128(9));
+    fs::create_dir_all(later.backups().join("20260101T000000Z-7")).unwrap();
+    let (_, _, unread) = reviewed(&fixture, Until::Index(moment), "out").expect("reviewed");
+    assert!(unread.as_ref().is_some_and(|text| text.contains(&later.cluster.to_string())), "{unread:?}");
+}
+
+#[test]
+fn a_restored_cluster_without_a_backup_restores_from_an_older_one_of_its_predecessor_and_nothing_prunes_either()
+ {
+    let mut fixture = Fixture::new(true);
+    let older = fixture.take();
+    fixture.work(5);
+    fixture.take();
+    fixture.work(5);
+    let (first, data) = (fixture.restore(Until::End, "first").unwrap(), fixture.root.join("first/1"));
+    let (old, new) = (fixture.folder(), fixture.target.folder(first.cluster));
+    fixture.node = Node::open(&data, &data.join("db"));
+    crate::backup::lineage::publish(&data, &new).unwrap();
+    fixture.node.grow(3);
+    let mut archiver = Archiver::new(new.clone(), first.generation, fixture.recipients.clone())
+        .knowing(Some(first.index), 0);
+    archiver.turn(&fixture.node, &NoObserver).unwrap();
+    for folder in [&old, &new] {
+        let (lock, policy) = (
+            folder.lock_exclusive(Work::Backup, "test").unwrap(),
+            Policy { last: 1, daily: 0, weekly: 0, monthly: 0 },
+        );
+        assert_eq!(prune(folder, &lock, &policy, false, &NoObserver).unwrap().needed_by, Some(first.cluster));
+    }
+    let copy = Target::init(&fixture.root.join("copy")).unwrap();
+    let options = crate::backup::pull::Options {
+        policy: Policy::default(),
+        now_ms: crate::backup::now_ms(),
+        before_ms: None,
+    };
+    assert_eq!(
+        crate::backup::pull::pull(&fixture.target, &copy, &options, &NoObserver).unwrap().problems,
+        [""; 0]
+    );
+    for (folder, into) in [(new, "second"), (copy.folder(first.cluster), "third")] {
+        let plan = Plan { backup: Some(&older.id), ..fixture.plan(&folder, Until::End, into) };
+        let second = restore(&plan, &NoObserver).unwrap();
+        assert_eq!(
+            (second.index, second.chain, second.from_cluster),
+            (first.index + 3, fixture.node.state.position().chain, first.cluster)
+        );
     }
 }

@@ -4,10 +4,17 @@
 use super::*;
 use crate::backup::{
     Phase,
-    files::{self, copy::Copier, follow::FileArchiver, maintenance, referenced},
+    files::{
+        self,
+        copy::Copier,
+        follow::{Base, FileArchiver, Share},
+        referenced,
+        verify::VerifiedFiles,
+    },
+    inventory::Inventory,
+    lock::Writers,
     objects::Progress,
     scrub::scrub,
-    throttle::Throttle,
 };
 use okno_storage::{commit::RowChange, files::Id};
 use sha2::{Digest, Sha256};
@@ -47,24 +54,22 @@ impl Fixture {
     /// Runs the file archive for `turns` cycles and returns the log index reached.
     pub(super) fn follow(&self, archiver: &mut FileArchiver, turns: usize) -> u64 {
         let folder = self.folder();
-        let mut lock = folder.lock_exclusive(Work::Files, "test").expect("free");
-        let backup = manifest::readable(&folder).expect("listed").pop().expect("a backup").index;
-        let progress = Progress {
-            observer: &NoObserver,
-            throttle: Throttle::new(0),
-            phase: Phase::Blobs,
-            done: 0,
-            total: 0,
-        };
+        let newest = manifest::readable(&folder).expect("listed").pop().expect("a backup");
+        let base = Base { index: newest.index, writers: Writers::beside(Some(&newest)), archived: u64::MAX };
         let (recipients, store) = (&self.recipients, Some(&self.node.files as &dyn files::copy::FileSource));
-        let mut copier =
-            Copier { appends: true, folder: &folder, lock: &mut lock, recipients, store, progress };
-        let mut turn = || {
-            archiver
-                .turn(|| self.node.state.reader().view(), (backup, u64::MAX), &mut copier)
-                .expect("archived")
+        let mut copier = Copier {
+            folder: &folder,
+            recipients,
+            store,
+            progress: Progress::new(&NoObserver, 0, Phase::Blobs),
         };
+        let (view, share) = (|| self.node.state.reader().view(), Share::All { applied: self.node.index() });
+        let mut turn = || archiver.turn(view, || Ok(Some(base)), share, &mut copier).expect("archived");
         (0..turns).fold(0, |_, _| turn())
+    }
+
+    fn lacking(&self) -> u64 {
+        Inventory::listed(&self.folder(), &NoObserver).expect("listed").scans.expect("counted").lacking
     }
 
     fn place(&self, id: &Id) -> Option<PathBuf> {
@@ -90,8 +95,8 @@ impl Fixture {
 
 #[test]
 fn a_file_is_written_once_and_stays_while_any_moment_needs_it() {
-    for sealed in [false, true] {
-        let mut fixture = Fixture::new(sealed);
+    for (sealed, level) in [(false, 11), (true, 11), (false, 12), (true, 12)] {
+        let mut fixture = Fixture::at_level(sealed, level);
         let (lasting, early) = (fixture.node.upload("lasting"), fixture.node.upload("early"));
         fixture.take();
         let written = |fixture: &Fixture| {
@@ -110,7 +115,7 @@ fn a_file_is_written_once_and_stays_while_any_moment_needs_it() {
         assert_eq!(written(&fixture), Some(first));
         assert_eq!(
             fixture.verify(&third.id).expect("whole").blobs,
-            maintenance::VerifiedFiles { files: 2, bytes: 11, lacking: 0, in_bucket: 0 }
+            VerifiedFiles { files: 2, bytes: 11, lacking: 0, in_bucket: 0, under_way: 0 }
         );
         assert_eq!(fixture.restore(Until::Backup, "out").expect("restored").blobs, 1);
 
@@ -129,26 +134,32 @@ fn a_file_is_written_once_and_stays_while_any_moment_needs_it() {
 
 #[test]
 fn files_missing_on_the_node_do_not_block_a_backup_and_are_added_later() {
-    let mut fixture = Fixture::new(true);
-    let (old, new): (Id, Id) = (Sha256::digest("old").into(), Sha256::digest("new").into());
-    fixture.node.name(&old, true);
-    let manifest = fixture.take();
-    assert_eq!(maintenance::lacking(&fixture.folder(), &manifest, 10).expect("counted"), 1);
-    assert_eq!(fixture.verify(&manifest.id).expect("the rest is whole").blobs.lacking, 1);
-    fixture.node.name(&new, true);
-    let behind = fixture.node.upload("behind");
-    let mut archiver = FileArchiver::default();
-    assert_eq!(fixture.follow(&mut archiver, 2), manifest.index, "the archive does not claim what it lacks");
-    assert!(fixture.place(&behind).is_some() && fixture.place(&new).is_none());
-    for text in ["old", "new"] {
-        fixture.node.files.put(None, text.as_bytes()).expect("fetched");
+    for level in [11, 12] {
+        let mut fixture = Fixture::at_level(true, level);
+        let (old, new): (Id, Id) = (Sha256::digest("old").into(), Sha256::digest("new").into());
+        fixture.node.name(&old, true);
+        let manifest = fixture.take();
+        assert_eq!(fixture.lacking(), 1);
+        assert_eq!(fixture.verify(&manifest.id).expect("the rest is whole").blobs.lacking, 1);
+        fixture.node.name(&new, true);
+        let behind = fixture.node.upload("behind");
+        let mut archiver = FileArchiver::default();
+        assert_eq!(
+            fixture.follow(&mut archiver, 2),
+            manifest.index,
+            "the archive does not claim what it lacks"
+        );
+        assert!(fixture.place(&behind).is_some() && fixture.place(&new).is_none());
+        for text in ["old", "new"] {
+            fixture.node.files.put(None, text.as_bytes()).expect("fetched");
+        }
+        assert_eq!(fixture.follow(&mut archiver, 256), fixture.node.index());
+        assert_eq!(fixture.lacking(), 0);
+        assert_eq!(
+            fixture.verify(&manifest.id).expect("whole").blobs,
+            VerifiedFiles { files: 3, bytes: 12, lacking: 0, in_bucket: 0, under_way: 0 }
+        );
     }
-    assert_eq!(fixture.follow(&mut archiver, 256), fixture.node.index());
-    assert_eq!(maintenance::lacking(&fixture.folder(), &manifest, 10).expect("counted"), 0);
-    assert_eq!(
-        fixture.verify(&manifest.id).expect("whole").blobs,
-        maintenance::VerifiedFiles { files: 3, bytes: 12, lacking: 0, in_bucket: 0 }
-    );
 }
 
 #[test]
@@ -160,8 +171,8 @@ fn a_backup_for_new_recipients_does_not_wait_for_all_files_and_the_old_copies_st
     (fixture.recipients, fixture.identities, fixture.files_within) =
         (sealed.recipients, sealed.identities, Duration::ZERO);
     fixture.node.grow(1);
-    let second = fixture.take();
-    assert_eq!(maintenance::lacking(&fixture.folder(), &second, 10).expect("counted"), 1);
+    fixture.take();
+    assert_eq!(fixture.lacking(), 1);
     assert_eq!((fixture.keep_last(1, false), fixture.text(&id).as_deref()), (0, Some("a paper")));
     fixture.follow(&mut FileArchiver::default(), 256);
     assert_eq!((fixture.keep_last(1, false), fixture.text(&id).as_deref()), (1, Some("a paper")));
@@ -170,8 +181,8 @@ fn a_backup_for_new_recipients_does_not_wait_for_all_files_and_the_old_copies_st
 
 #[test]
 fn a_damaged_file_or_index_is_found_and_written_anew() {
-    for sealed in [false, true] {
-        let mut fixture = Fixture::new(sealed);
+    for (sealed, level) in [(false, 11), (true, 11), (false, 12), (true, 12)] {
+        let mut fixture = Fixture::at_level(sealed, level);
         let id = fixture.node.upload("a paper");
         let first = fixture.take();
         let place = fixture.place(&id).expect("it lies there");
@@ -223,10 +234,10 @@ fn files_in_the_bucket_are_not_copied_and_keep_the_copies_they_have() {
         fixture.node.files.remove(&id).expect("evicted");
     }
     let second = fixture.take();
-    assert_eq!(maintenance::lacking(&fixture.folder(), &second, 10).expect("counted"), 0);
+    assert_eq!(fixture.lacking(), 0);
     assert_eq!(
         fixture.verify(&second.id).expect("whole").blobs,
-        maintenance::VerifiedFiles { files: 2, bytes: 11, lacking: 0, in_bucket: 1 }
+        VerifiedFiles { files: 2, bytes: 11, lacking: 0, in_bucket: 1, under_way: 0 }
     );
     let restored = fixture.restore(Until::End, "out").expect("restored");
     assert_eq!((restored.blobs, restored.in_bucket), (1, 2));
@@ -278,7 +289,7 @@ fn neighbours() -> impl Iterator<Item = String> {
 
 #[test]
 fn a_small_file_among_ten_million_costs_few_bytes() {
-    let (mut fixture, mut texts) = (Fixture::new(true), neighbours());
+    let (mut fixture, mut texts) = (Fixture::at_level(true, 12), neighbours());
     let first = fixture.node.upload(&texts.next().unwrap());
     fixture.take();
     let lines =
@@ -298,22 +309,36 @@ fn a_small_file_among_ten_million_costs_few_bytes() {
 }
 
 #[test]
-fn the_lists_of_an_index_are_verified_scrubbed_and_heeded_by_pruning() {
-    let (mut fixture, texts) = (Fixture::new(true), Vec::from_iter(neighbours().take(3)));
-    let [again, gone] = [0, 1].map(|at| fixture.node.upload(&texts[at]));
-    fixture.take();
-    [again, gone].iter().for_each(|id| fixture.node.remove(id));
-    let backup = fixture.take();
-    let [_, late] = [0, 2].map(|at| fixture.node.upload(&texts[at]));
-    fixture.follow(&mut FileArchiver::default(), 1);
-    assert_eq!(fixture.verify(&backup.id).unwrap().blobs.files, 2);
-    let list = fixture.place(&late).unwrap().with_file_name("new/00000001");
-    for damaged in [1, 0] {
-        flip(&list, 3);
-        assert_eq!(scrub(&fixture.folder(), 0, &NoObserver).unwrap().damaged, damaged);
+fn the_lists_of_every_release_are_verified_scrubbed_and_heeded_by_pruning() {
+    for level in [11, 12] {
+        let (mut fixture, texts) = (Fixture::at_level(true, level), Vec::from_iter(neighbours().take(3)));
+        let [again, gone] = [0, 1].map(|at| fixture.node.upload(&texts[at]));
+        fixture.take();
+        [again, gone].iter().for_each(|id| fixture.node.remove(id));
+        let (backup, folder) = (fixture.take(), fixture.folder());
+        let index = fixture.place(&again).unwrap().with_file_name("index");
+        let before = fs::read(&index).unwrap();
+        let [_, late] = [0, 2].map(|at| fixture.node.upload(&texts[at]));
+        fixture.follow(&mut FileArchiver::default(), 1);
+        let list = match files::lists::names(&folder).unwrap().pop() {
+            Some(name) => name.path(&folder),
+            None => {
+                // Version 0.4.0 leaves a large index as it is, and writes the new entries beside it.
+                let list = index.with_file_name("new/00000001");
+                folder.medium().create(&list, &fs::read(&index).unwrap()).unwrap();
+                fs::write(&index, before).unwrap();
+                list
+            }
+        };
+        assert_eq!(fixture.verify(&backup.id).unwrap().blobs.files, 2);
+        for damaged in [1, 0] {
+            flip(&list, 3);
+            assert_eq!(scrub(&folder, 0, &NoObserver).unwrap().damaged, damaged);
+        }
+        assert_eq!(fixture.keep_last(1, false), 1);
+        assert_eq!([again, gone, late].map(|id| fixture.text(&id).is_some()), [true, false, true]);
+        assert_eq!(fixture.verify(&backup.id).unwrap().blobs.files, 2);
+        fixture.take();
+        assert!(!list.exists());
     }
-    assert_eq!(fixture.keep_last(1, false), 1);
-    assert_eq!([again, gone, late].map(|id| fixture.text(&id).is_some()), [true, false, true]);
-    assert!(!list.exists());
-    assert_eq!(fixture.verify(&backup.id).unwrap().blobs.files, 2);
 }

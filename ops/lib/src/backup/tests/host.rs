@@ -1,4 +1,4 @@
-//! A single node for the backup tasks. It has a clock of its own, and records what the tasks tell it.
+//! A node for the backup tasks. It has a clock of its own, and records what the tasks tell it.
 
 use super::*;
 use crate::backup::{
@@ -18,9 +18,18 @@ pub(super) struct Told {
     pub now_ms: i64,
     pub doubts_time: bool,
     pub space: Option<(u64, u64)>,
-    pub alarms: BTreeMap<BackupAlarm, String>,
+    pub alarms: BTreeMap<(u64, BackupAlarm), String>,
     pub retained: u64,
     pub fork: Option<String>,
+    /// The member of a cluster of three that has failed.
+    pub failed: Option<(u64, Failure)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Failure {
+    /// It has lost its peers after this entry, and still reaches the target.
+    CutOff(u64),
+    Quarantined,
 }
 
 #[derive(Clone)]
@@ -28,6 +37,8 @@ pub(super) struct Lone {
     fixture: Arc<Mutex<Fixture>>,
     told: Arc<Mutex<Told>>,
     files: Arc<Files>,
+    /// Its id in a cluster of three that node 3 leads, or 0 for a single node.
+    id: u64,
 }
 
 impl Lone {
@@ -38,7 +49,22 @@ impl Lone {
             fixture: Arc::new(Mutex::new(fixture)),
             told: Arc::new(Mutex::new(told)),
             files: Arc::new(files),
+            id: 0,
         }
+    }
+
+    pub fn member(&self, id: u64) -> Self {
+        let member = Self { id, ..self.clone() };
+        fs::create_dir_all(tasks::Node::data(&member)).expect("our own folder");
+        member
+    }
+
+    fn failure(&self) -> Option<Failure> {
+        self.told().failed.filter(|(id, _)| *id == self.id).map(|(_, failure)| failure)
+    }
+
+    pub fn fixture_folder(&self) -> Folder {
+        self.fixture().folder()
     }
 
     pub fn fixture(&self) -> MutexGuard<'_, Fixture> {
@@ -50,7 +76,7 @@ impl Lone {
     }
 
     pub fn alarm_text(&self, alarm: BackupAlarm) -> String {
-        self.told().alarms.get(&alarm).cloned().unwrap_or_default()
+        self.told().alarms.get(&(self.id, alarm)).cloned().unwrap_or_default()
     }
 
     pub fn settings(&self) -> BackupSection {
@@ -67,13 +93,17 @@ impl Lone {
 
     /// Starts the tasks as a new process does.
     pub fn start(&self, settings: BackupSection) -> Arc<BackupTasks<Self>> {
-        BackupTasks::new(self.clone(), (&settings.target).into(), settings).expect("valid settings")
+        BackupTasks::new(self.clone(), settings.places().expect("a place").remove(0), settings)
+            .expect("valid settings")
     }
 }
 
 impl LogSource for Lone {
     fn applied(&self) -> u64 {
-        self.fixture().node.applied()
+        match self.failure() {
+            Some(Failure::CutOff(index)) => index,
+            _ => self.fixture().node.applied(),
+        }
     }
     fn entries(&self, from: u64, to: u64, bytes_max: usize) -> Result<Vec<LogEntry>, StorageError> {
         self.fixture().node.entries(from, to, bytes_max)
@@ -100,7 +130,13 @@ impl tasks::Node for Lone {
         [0; 32]
     }
     fn member_view(&self) -> MemberView {
-        MemberView { own: 1, leader: Some(1), connected: vec![1] }
+        let failed = self.told().failed.map(|(id, _)| id);
+        let connected = Vec::from_iter((1..=3).filter(|id| failed != Some(*id)));
+        match self.id {
+            0 => MemberView { own: 1, leader: Some(1), connected: vec![1] },
+            own if failed == Some(own) => MemberView { own, leader: None, connected: vec![own] },
+            own => MemberView { own, leader: connected.last().copied(), connected },
+        }
     }
     fn now_ms(&self) -> i64 {
         self.told().now_ms
@@ -109,7 +145,10 @@ impl tasks::Node for Lone {
         self.told().doubts_time
     }
     fn read_index(&self) -> Option<u64> {
-        Some(self.applied())
+        self.failure().is_none().then(|| self.applied())
+    }
+    fn is_quarantined(&self) -> bool {
+        self.failure() == Some(Failure::Quarantined)
     }
     fn fork(&self, proof: String) {
         self.told().fork = Some(proof);
@@ -125,7 +164,8 @@ impl tasks::Node for Lone {
         BackupInfo { now_ms, ..self.fixture().info() }
     }
     fn data(&self) -> PathBuf {
-        self.fixture().node.work.clone()
+        let work = self.fixture().node.work.clone();
+        if self.id == 0 { work } else { work.join(self.id.to_string()) }
     }
     fn store(&self) -> Option<&dyn FileSource> {
         Some(&*self.files)
@@ -138,7 +178,7 @@ impl tasks::Node for Lone {
     }
     fn alarm(&self, trouble: BackupAlarm, reason: Option<String>) {
         let alarms = &mut self.told().alarms;
-        alarms.remove(&trouble);
-        alarms.extend(reason.map(|reason| (trouble, reason)));
+        alarms.remove(&(self.id, trouble));
+        alarms.extend(reason.map(|reason| ((self.id, trouble), reason)));
     }
 }

@@ -30,9 +30,7 @@ impl Node {
 
 /// Returns a fixture of about 20 MB at this feature level, with its first backup.
 fn large(mut fixture: Fixture, level: u32) -> (Fixture, Manifest) {
-    let mut raise = commit("sys/level", 1, CommitId::NONE, BEGUN_MS);
-    raise.system = Some(SystemOp::Level { level });
-    fixture.node.append(&[raise]);
+    fixture.node.raise(level);
     fixture.node.grow_heavy(2_000);
     let first = fixture.take();
     assert_eq!((first.level, first.format, first.digest.len()), (level, 1, 64));

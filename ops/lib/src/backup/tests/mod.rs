@@ -10,7 +10,9 @@ mod files;
 mod generated;
 mod host;
 mod increments;
+mod leases;
 mod ledgers;
+mod losses;
 mod pulls;
 mod restores;
 mod scrubs;
@@ -121,6 +123,14 @@ impl Node {
         assert_eq!(slice.last, last);
     }
 
+    fn raise(&mut self, level: u32) {
+        let key = format!("sys/level-{level}");
+        let mut raise = commit(&key, self.index(), CommitId::NONE, BEGUN_MS);
+        raise.system = Some(SystemOp::Level { level });
+        self.append(&[raise]);
+        assert_eq!(self.state.reader().view().level().unwrap(), level);
+    }
+
     /// Commits `count` new cases of about 600 bytes each.
     fn grow(&mut self, count: u64) {
         let from = self.log.last_index();
@@ -199,6 +209,12 @@ impl Fixture {
         }
     }
 
+    fn at_level(encrypted: bool, level: u32) -> Self {
+        let mut fixture = Self::new(encrypted);
+        fixture.node.raise(level);
+        fixture
+    }
+
     fn folder(&self) -> Folder {
         self.target.folder(CLUSTER)
     }
@@ -219,7 +235,7 @@ impl Fixture {
 
     fn try_take(&self, observer: &dyn Observer) -> Result<Manifest, BackupError> {
         let folder = self.folder();
-        let mut lock = folder.lock_exclusive(Work::Backup, "test")?;
+        let lock = folder.lock_exclusive(Work::Backup, "test")?;
         let options = Options {
             recipients: &self.recipients,
             rate: 0,
@@ -228,7 +244,7 @@ impl Fixture {
             store: Some(&self.node.files),
         };
         let source = |into: &Path| self.node.engine.checkpoint(into);
-        take(&folder, &mut lock, &source, &self.info(), &options, observer)
+        take(&folder, &lock, &source, &self.info(), &options, observer)
     }
 
     fn take(&self) -> Manifest {
@@ -237,9 +253,7 @@ impl Fixture {
     }
 
     fn archiver(&self) -> Archiver {
-        let folder = self.folder();
-        let lock = folder.lock_exclusive(Work::Archive, "test").expect("nobody else archives");
-        Archiver::new(folder, 1, self.recipients.clone(), lock)
+        Archiver::new(self.folder(), 1, self.recipients.clone())
     }
 
     fn verify(&self, id: &str) -> Result<super::verify::Verified, BackupError> {
@@ -492,7 +506,7 @@ fn missing_foreign_newer_and_unreadable_backups_are_told_apart() {
         fs::write(path.join(manifest::SUM), sum).expect("written");
         error_text(fixture.verify(&manifest.id))
     };
-    assert!(rewrite(&|m| m.format = 4).contains("format 4, this program knows formats up to 3"));
+    assert!(rewrite(&|m| m.format = 5).contains("format 5, this program knows formats up to 4"));
     assert!(rewrite(&|m| m.cluster = Uuid::from_u128(9)).contains("lies under cluster"));
     assert!(rewrite(&|m| m.index += 1).contains("index of the data"));
     assert!(rewrite(&|m| m.digest = "00".repeat(32)).contains("digest of the data"));
@@ -500,7 +514,7 @@ fn missing_foreign_newer_and_unreadable_backups_are_told_apart() {
     // Another cluster's data must not be backed up into this cluster's folder.
     let foreign = Node::new(&fixture.root.join("strange"), Uuid::from_u128(9));
     let folder = fixture.folder();
-    let mut lock = folder.lock_exclusive(Work::Backup, "test").expect("free");
+    let lock = folder.lock_exclusive(Work::Backup, "test").expect("free");
     let options = Options {
         recipients: &fixture.recipients,
         rate: 0,
@@ -509,7 +523,7 @@ fn missing_foreign_newer_and_unreadable_backups_are_told_apart() {
         files_within: Duration::MAX,
     };
     let source = |into: &Path| foreign.engine.checkpoint(into);
-    let refused = take(&folder, &mut lock, &source, &fixture.info(), &options, &NoObserver);
+    let refused = take(&folder, &lock, &source, &fixture.info(), &options, &NoObserver);
     assert!(refused.expect_err("another cluster").to_string().contains("the data are of cluster"));
 }
 
@@ -591,21 +605,6 @@ fn a_target_that_goes_away_is_an_error_and_an_unprepared_one_is_refused() {
     assert!(Target::init(&fixture.root).is_err(), "not into a directory that holds other things");
     fs::write(fixture.target.root().join("okno-target.json"), br#"{"format":9}"#).expect("written");
     assert!(matches!(Target::open(fixture.target.root()), Err(BackupError::Newer { found: 9, .. })));
-}
-
-#[test]
-fn one_at_a_time() {
-    let fixture = Fixture::new(false);
-    let folder = fixture.folder();
-    let lock = folder.lock_exclusive(Work::Backup, "node 2").expect("free");
-    let busy = folder.lock_exclusive(Work::Backup, "node 1").expect_err("taken").to_string();
-    assert!(busy.contains("node 2"), "{busy}");
-    assert!(folder.lock_shared().is_err(), "nor may it be read meanwhile");
-    drop(folder.lock_exclusive(Work::Archive, "node 1").expect("another kind of work"));
-    drop(lock);
-    let reading = folder.lock_shared().expect("free");
-    assert!(folder.lock_exclusive(Work::Backup, "node 1").is_err(), "nor removed while it is read");
-    drop((reading, folder.lock_shared().expect("readers share")));
 }
 
 #[test]

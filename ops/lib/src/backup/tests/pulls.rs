@@ -50,7 +50,7 @@ fn forged_backups_displace_nothing_and_a_cut_off_sets_them_aside() {
     for path in copy.medium().sizes(copy.root()).unwrap().keys() {
         fs::File::open(path).unwrap().set_modified(cut_off - Duration::from_secs(60)).unwrap();
     }
-    let mut lock = folder.lock_exclusive(Work::Backup, "attacker").unwrap();
+    let lock = folder.lock_exclusive(Work::Backup, "attacker").unwrap();
     for day in 1..20 {
         let (created_ms, index) = (real.created_ms + day * DAY_MS, 1_000 + day as u64);
         let forged = Manifest {
@@ -60,7 +60,7 @@ fn forged_backups_displace_nothing_and_a_cut_off_sets_them_aside() {
             index,
             ..real.clone()
         };
-        crate::backup::take::publish(&folder, &mut lock, &forged, &NoObserver).unwrap();
+        crate::backup::take::publish(&folder, &lock, &forged, &NoObserver).unwrap();
     }
     let longer = archive::SegmentName { from: 1, to: 5_000, chain: "0".repeat(16), encrypted: true };
     fs::write(folder.archive(1).join(longer.text()), "forged").unwrap();
@@ -114,7 +114,8 @@ fn every_kind_of_file_in_the_copy_heals() {
     let parts =
         [folder.objects(), folder.backups(), folder.archive(1), folder.files(), copy.root().join("erasures")];
     for (path, size) in parts.iter().flat_map(|part| copy.medium().sizes(part).unwrap()) {
-        for is_lost in [true, false].into_iter().filter(|_| size > 0) {
+        let is_lease = path.extension().is_some_and(|end| end == "lock");
+        for is_lost in [true, false].into_iter().filter(|_| size > 0 && !is_lease) {
             let sound = fs::read(&path).unwrap();
             if is_lost {
                 fs::remove_file(&path).unwrap();

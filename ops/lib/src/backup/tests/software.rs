@@ -89,13 +89,13 @@ fn settings_are_followed_and_secrets_are_left_out() {
 
 fn take_with(fixture: &Fixture, software: Vec<(String, PathBuf)>) -> Manifest {
     let folder = fixture.folder();
-    let mut lock = folder.lock_exclusive(Work::Backup, "test").unwrap();
+    let lock = folder.lock_exclusive(Work::Backup, "test").unwrap();
     let (recipients, work) = (&fixture.recipients, &fixture.node.work);
     let options = Options { recipients, rate: 0, work, store: None, files_within: Duration::MAX };
     let source = |into: &Path| fixture.node.engine.checkpoint(into);
     let mut info = fixture.info();
     info.software.extend(software);
-    take(&folder, &mut lock, &source, &info, &options, &NoObserver).unwrap()
+    take(&folder, &lock, &source, &info, &options, &NoObserver).unwrap()
 }
 
 fn extract_to(fixture: &Fixture, manifest: &Manifest, name: &str) -> Result<Extracted, BackupError> {

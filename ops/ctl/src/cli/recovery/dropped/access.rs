@@ -27,6 +27,43 @@ pub struct Withdrawal {
     pub effect: &'static str,
 }
 
+/// Returns the one withdrawal that takes all that two withdrawals from the same entity take, or `None` if they concern
+/// different rights.
+pub fn join(one: &Withdrawal, other: &Withdrawal) -> Option<Withdrawal> {
+    use withdrawal::{Account, Channel, Command, Directory};
+    if one.holder != other.holder {
+        return None;
+    }
+    let command = match (&one.command, &other.command) {
+        (own, theirs) if own == theirs => return Some(one.clone()),
+        (Command::Account(Account::Close) | Command::Directory(Directory::RemovePerson { .. }), _) => {
+            return Some(one.clone());
+        }
+        (_, Command::Account(Account::Close) | Command::Directory(Directory::RemovePerson { .. })) => {
+            return Some(other.clone());
+        }
+        (Command::Directory(own), Command::Directory(theirs)) => Command::Directory(match (own, theirs) {
+            (Directory::PutPerson(own), Directory::PutPerson(theirs)) => match common_person(own, theirs) {
+                Some(common) => Directory::PutPerson(common),
+                None => Directory::RemovePerson { id: own.id.clone() },
+            },
+            (Directory::PutOffice(own), Directory::PutOffice(theirs)) => {
+                Directory::PutOffice(common_office(own, theirs))
+            }
+            (Directory::PutGrant(own), Directory::PutGrant(theirs)) => {
+                Directory::PutGrant(Box::new(shared_rights(own, theirs, |_| true, |_| true)))
+            }
+            _ => return None,
+        }),
+        (
+            Command::Channel(Channel::Configure { settings: own }),
+            Command::Channel(Channel::Configure { settings: theirs }),
+        ) => Command::Channel(Channel::Configure { settings: Box::new(common_channel(own, theirs)) }),
+        _ => return None,
+    };
+    Some(Withdrawal { command, ..one.clone() })
+}
+
 pub fn of_account(id: &str, then: &Account, later: &Account, moment_ms: i64) -> Vec<Withdrawal> {
     let withdrawal = |command, effect| Withdrawal {
         command: withdrawal::Command::Account(command),
@@ -74,11 +111,7 @@ pub fn of_directory(then: &Directory, later: &Directory, catalogue: &Catalogue) 
     }
     for office in then.offices() {
         let new = later.office(&office.code).cloned().unwrap_or_default();
-        let kept = Office {
-            kiosks: both(&office.kiosks, &new.kiosks),
-            boards: both(&office.boards, &new.boards),
-            ..office.clone()
-        };
+        let kept = common_office(office, &new);
         if kept != *office {
             push(Command::PutOffice(kept), format!("office:{}", office.code), "kiosks or boards are removed");
         }
@@ -109,6 +142,18 @@ pub fn of_directory(then: &Directory, later: &Directory, catalogue: &Catalogue) 
         push(Command::SetMode { strict: true }, "all".to_owned(), "the strict mode is set");
     }
     all
+}
+
+fn common_office(old: &Office, new: &Office) -> Office {
+    Office { kiosks: both(&old.kiosks, &new.kiosks), boards: both(&old.boards, &new.boards), ..old.clone() }
+}
+
+fn common_channel(old: &Settings, new: &Settings) -> Settings {
+    let mut connectors = both(&old.connectors, &new.connectors);
+    if connectors.is_empty() {
+        connectors.push(NO_CONNECTOR.to_owned());
+    }
+    Settings { connectors, ..old.clone() }
 }
 
 fn both(old: &[String], new: &[String]) -> Vec<String> {
@@ -143,12 +188,28 @@ fn common_grant(then: &Directory, new: &Grant, catalogue: &Catalogue) -> Option<
         }
         None => Grant::standard(new.kind, &new.id),
     };
-    let offices = common_codes(&old.offices, &new.offices, |code| then.office(code).is_some());
-    let services = common_codes(&old.services, &new.services, |code| catalogue.service(code).is_some());
+    let common = shared_rights(
+        &old,
+        new,
+        |code| then.office(code).is_some(),
+        |code| catalogue.service(code).is_some(),
+    );
+    (unlimited || common != old).then_some(common)
+}
+
+/// Returns the rights of both grants. Only offices and services that exist in the restored data may be named.
+fn shared_rights(
+    old: &Grant,
+    new: &Grant,
+    is_office: impl Fn(&str) -> bool,
+    is_service: impl Fn(&str) -> bool,
+) -> Grant {
+    let offices = common_codes(&old.offices, &new.offices, is_office);
+    let services = common_codes(&old.services, &new.services, is_service);
     let lower = |limit: fn(&Quotas) -> u32| {
         if limit(&new.quotas) < limit(&old.quotas) { new.quotas } else { old.quotas }
     };
-    let common = match offices.zip(services) {
+    match offices.zip(services) {
         Some((offices, services)) => Grant {
             actions: &old.actions & &new.actions,
             all_cases: old.all_cases && new.all_cases,
@@ -162,8 +223,7 @@ fn common_grant(then: &Directory, new: &Grant, catalogue: &Catalogue) -> Option<
             ..old.clone()
         },
         None => Grant { note: old.note.clone(), ..Grant::empty(new.kind, &new.id) },
-    };
-    (unlimited || common != old).then_some(common)
+    }
 }
 
 /// Intersects two limits, of which an empty one allows all codes. Returns `None` if they share no code that `exists`.
@@ -180,14 +240,10 @@ fn common_codes(
 }
 
 pub fn of_channel(code: &str, then: &Settings, later: &Settings) -> Option<Withdrawal> {
-    let mut connectors = both(&then.connectors, &later.connectors);
-    if connectors == then.connectors {
+    if both(&then.connectors, &later.connectors) == then.connectors {
         return None;
     }
-    if connectors.is_empty() {
-        connectors.push(NO_CONNECTOR.to_owned());
-    }
-    let settings = Box::new(Settings { connectors, ..then.clone() });
+    let settings = Box::new(common_channel(then, later));
     Some(Withdrawal {
         command: withdrawal::Command::Channel(withdrawal::Channel::Configure { settings }),
         holder: format!("channel:{code}"),

@@ -1,4 +1,5 @@
-//! Lists what a restore to an earlier moment drops, by comparing the restored state with the latest one. The list names
+//! Lists what a restore to an earlier moment drops, by comparing the restored state with the latest one of each
+//! later cluster. The list names
 //! cases by their numbers and staff by their ids, and never names an applicant.
 
 mod access;
@@ -22,7 +23,7 @@ use okno_domain::{
 };
 use okno_ops::backup::{
     BackupError,
-    dropped::{Histories, LIST},
+    dropped::{Histories, LIST, Review},
     format_time,
 };
 use okno_runtime::{Change, Snapshot};
@@ -30,11 +31,8 @@ use okno_storage::error::StorageError;
 use okno_tables::write::Csv;
 use serde::Serialize;
 use serde_json::Value;
-use std::{
-    collections::BTreeMap,
-    io::{BufWriter, Write},
-    path::Path,
-};
+use std::{collections::BTreeMap, io::Write, path::Path};
+use uuid::Uuid;
 
 /// The number of journal rows read at a time.
 const PAGE: usize = 1_024;
@@ -51,6 +49,8 @@ struct Item {
     place: String,
     time: String,
     detail: String,
+    /// The cluster that made the change.
+    cluster: Uuid,
 }
 
 /// The summary of what a restore has dropped.
@@ -59,6 +59,8 @@ pub struct Dropped {
     /// The number of dropped log entries that were read, and the time of the last one.
     entries: u64,
     until: String,
+    #[serde(skip)]
+    until_ms: i64,
     /// The reason why the list may lack something.
     incomplete: Option<String>,
     counts: BTreeMap<&'static str, usize>,
@@ -67,12 +69,29 @@ pub struct Dropped {
     keeps_closed: bool,
 }
 
-struct Comparison<'a> {
+/// Collects what the later histories hold.
+pub struct Comparison {
+    /// `None` until a later history is known to exist.
+    dropped: Option<Dropped>,
+    keeps_closed: bool,
+    /// The access to withdraw, which is the union of what each history has withdrawn.
+    withdrawals: BTreeMap<EntityRef, Vec<Withdrawn>>,
+}
+
+/// A withdrawal, with the cluster and the time of the first change that has called for it.
+struct Withdrawn {
+    withdrawal: Withdrawal,
+    cluster: Uuid,
+    at_ms: i64,
+}
+
+/// One pass over a later history.
+struct Pass<'a> {
     then: Snapshot,
     later: Snapshot,
-    list: BufWriter<&'a mut dyn Write>,
-    dropped: Dropped,
-    withdrawals: Vec<Value>,
+    cluster: Uuid,
+    list: &'a mut dyn Write,
+    all: &'a mut Comparison,
     /// The number of the last inbound message that was listed or restored, by channel.
     letters: BTreeMap<String, u64>,
 }
@@ -81,31 +100,95 @@ fn unwritten(error: impl Into<std::io::Error>) -> BackupError {
     BackupError::Io { path: LIST.into(), source: error.into() }
 }
 
-/// Writes the list, and returns its summary and the commands for the nodes. There are none unless `keeps_closed` is set.
-pub fn compare(
-    histories: Histories,
-    list: &mut dyn Write,
-    keeps_closed: bool,
-) -> Result<(Dropped, Vec<Value>), BackupError> {
-    let (then, later) = (Snapshot::of(histories.restored)?, Snapshot::of(histories.latest)?);
-    let dropped = Dropped {
-        entries: later.applied_index - then.applied_index,
-        until: format_time(later.time_ms),
-        incomplete: histories.unread,
-        keeps_closed,
-        ..Dropped::default()
-    };
-    let list = BufWriter::new(list);
-    let mut comparison =
-        Comparison { then, later, list, dropped, withdrawals: Vec::new(), letters: BTreeMap::new() };
-    match comparison.run() {
-        // The later history may be of a newer release, or be the very fault that the restore undoes.
-        Err(BackupError::Storage(error)) => comparison.dropped.incomplete = Some(error.to_string()),
-        other => other?,
+impl Comparison {
+    /// The nodes get no commands unless `keeps_closed` is set.
+    pub fn new(keeps_closed: bool) -> Self {
+        Self { dropped: None, keeps_closed, withdrawals: BTreeMap::new() }
     }
-    comparison.list.flush().map_err(unwritten)?;
-    comparison.dropped.items.sort_by_key(|item| item.kind);
-    Ok((comparison.dropped, if keeps_closed { comparison.withdrawals } else { Vec::new() }))
+
+    /// Returns `None` if the restore has dropped nothing.
+    pub fn summary(self) -> Option<Dropped> {
+        self.dropped
+    }
+
+    fn dropped(&mut self) -> &mut Dropped {
+        self.dropped.get_or_insert_with(|| Dropped { keeps_closed: self.keeps_closed, ..Dropped::default() })
+    }
+
+    fn list(&mut self, item: Item, list: &mut dyn Write) -> Result<(), BackupError> {
+        let dropped = self.dropped();
+        let header = dropped
+            .counts
+            .is_empty()
+            .then(|| Csv::Plain.row(["kind", "id", "place", "time", "detail", "cluster"]));
+        let line = Csv::Plain.row([
+            item.kind,
+            &item.id,
+            &item.place,
+            &item.time,
+            &item.detail,
+            &item.cluster.to_string(),
+        ]);
+        for line in header.into_iter().chain([line]) {
+            writeln!(list, "{}", line.trim_end_matches("\r\n")).map_err(unwritten)?;
+        }
+        let count = dropped.counts.entry(item.kind).or_default();
+        *count += 1;
+        if *count <= KEPT_MAX {
+            dropped.items.push(item);
+        }
+        Ok(())
+    }
+
+    /// Adds a withdrawal. If another history has narrowed the same right, one command leaves what both have left: a second
+    /// command would grant again what the first has taken.
+    fn withdraw(&mut self, entity: &EntityRef, new: Withdrawn) {
+        let known = self.withdrawals.entry(entity.clone()).or_default();
+        let mut joined = false;
+        for old in known.iter_mut() {
+            if let Some(both) = access::join(&old.withdrawal, &new.withdrawal) {
+                (old.withdrawal, joined) = (both, true);
+            }
+        }
+        known.extend((!joined).then_some(new));
+        known.dedup_by(|one, other| one.withdrawal == other.withdrawal);
+    }
+}
+
+impl Review for Comparison {
+    fn compare(&mut self, histories: Histories, list: &mut dyn Write) -> Result<(), BackupError> {
+        let Histories { restored, cluster, latest, shared, reviewed } = histories;
+        let (then, later) = (Snapshot::of(restored)?, Snapshot::of(latest)?);
+        let dropped = self.dropped();
+        dropped.entries += later.applied_index.saturating_sub(reviewed);
+        dropped.until_ms = dropped.until_ms.max(later.time_ms);
+        dropped.until = format_time(dropped.until_ms);
+        match (Pass { then, later, cluster, list, all: self, letters: BTreeMap::new() }).run(shared, reviewed)
+        {
+            // The later history may be of a newer release, or be the very fault that the restore undoes.
+            Err(BackupError::Storage(error)) => self.unread(format!("in cluster {cluster}: {error}")),
+            other => other?,
+        }
+        Ok(())
+    }
+
+    fn unread(&mut self, reason: String) {
+        let known = &mut self.dropped().incomplete;
+        *known = Some(known.take().map_or(reason.clone(), |known| format!("{known}; {reason}")));
+    }
+
+    fn finish(&mut self, list: &mut dyn Write) -> Result<Vec<Value>, BackupError> {
+        let mut commands = Vec::new();
+        for (entity, all) in std::mem::take(&mut self.withdrawals) {
+            for Withdrawn { withdrawal: Withdrawal { command, holder, effect }, cluster, at_ms } in all {
+                let (place, time, detail) = (String::new(), format_time(at_ms), effect.to_owned());
+                self.list(Item { kind: "access", id: plain(&holder), place, time, detail, cluster }, list)?;
+                commands.push(serde_json::to_value((&entity, command)).map_err(unwritten)?);
+            }
+        }
+        self.dropped().items.sort_by_key(|item| item.kind);
+        Ok(if self.keeps_closed { commands } else { Vec::new() })
+    }
 }
 
 /// Makes a text from an outside system safe for a terminal.
@@ -117,19 +200,31 @@ fn number_or_id(case: &Case) -> String {
     case.head().public_number().map_or_else(|| case.id().to_owned(), |number| number.to_string())
 }
 
-impl Comparison<'_> {
-    fn run(&mut self) -> Result<(), BackupError> {
-        let mut after = self.then.applied_index;
+impl Pass<'_> {
+    /// Looks at the changes after the entry `shared`. It lists only those after `reviewed`, because a predecessor has made
+    /// the others. Access counts from `shared`, because the predecessor may have granted it again in another history.
+    fn run(&mut self, shared: u64, reviewed: u64) -> Result<(), BackupError> {
+        let mut after = shared;
         while after < self.later.applied_index {
             let page = self.later.changes(after, PAGE)?;
             after = page.through;
             for change in &page.changes {
                 let Some(entity) = &change.entity else { continue };
+                let is_first_after = |later: &Snapshot, index: u64| {
+                    let first = later.history(entity, index, 1)?;
+                    Ok::<_, StorageError>(first.first().is_some_and(|first| first.index == change.index))
+                };
+                let is_first = is_first_after(&self.later, shared)?;
+                if is_first {
+                    self.access(entity, change)?;
+                }
+                if change.index <= reviewed {
+                    continue;
+                }
                 for event in &change.events {
                     self.event(entity, change, event)?;
                 }
-                let first = self.later.history(entity, self.then.applied_index, 1)?;
-                if first.first().is_some_and(|first| first.index == change.index) {
+                if is_first || reviewed > shared && is_first_after(&self.later, reviewed)? {
                     self.entity(entity, change)?;
                 }
             }
@@ -146,19 +241,15 @@ impl Comparison<'_> {
         detail: &str,
     ) -> Result<(), BackupError> {
         let time = format_time(at.decided_ms);
-        let item = Item { kind, id: plain(id), place: plain(place), time, detail: plain(detail) };
-        let header =
-            self.dropped.counts.is_empty().then(|| Csv::Plain.row(["kind", "id", "place", "time", "detail"]));
-        let line = Csv::Plain.row([kind, &item.id, &item.place, &item.time, &item.detail]);
-        for line in header.into_iter().chain([line]) {
-            writeln!(self.list, "{}", line.trim_end_matches("\r\n")).map_err(unwritten)?;
-        }
-        let count = self.dropped.counts.entry(kind).or_default();
-        *count += 1;
-        if *count <= KEPT_MAX {
-            self.dropped.items.push(item);
-        }
-        Ok(())
+        let item = Item {
+            kind,
+            id: plain(id),
+            place: plain(place),
+            time,
+            detail: plain(detail),
+            cluster: self.cluster,
+        };
+        self.all.list(item, self.list)
     }
 
     /// Returns an entity as it was restored and as it is at the end, if it exists in both states.
@@ -167,25 +258,46 @@ impl Comparison<'_> {
         Ok(both.map(|(then, later)| (then.value, later.value)))
     }
 
-    /// Compares an entity's two states. `first` is its first dropped change.
+    /// Lists an entity whose two states differ. `first` is its first dropped change.
     fn entity(&mut self, entity: &EntityRef, first: &Change) -> Result<(), BackupError> {
         let id = entity.id.as_str();
-        let withdrawals: Vec<Withdrawal> = match entity.kind {
-            Kind::Case => return self.case(id, first),
+        match entity.kind {
+            Kind::Case => self.case(id, first),
             Kind::Account => {
-                let (then, later) = (self.then.entity::<Account>(id)?, self.later.entity::<Account>(id)?);
-                if later.as_ref().is_some_and(|later| later.value.is_open())
-                    && !then.as_ref().is_some_and(|then| then.value.is_open())
-                {
-                    self.add("account", id, "", first, "opened")?;
+                let is_open = |state: &Snapshot| {
+                    state.entity::<Account>(id).map(|read| read.is_some_and(|read| read.value.is_open()))
+                };
+                if is_open(&self.later)? && !is_open(&self.then)? {
+                    self.add("account", id, "", first, "opened")
+                } else {
+                    Ok(())
                 }
-                let both = then.zip(later);
-                both.iter()
-                    .flat_map(|(then, later)| {
-                        access::of_account(id, &then.value, &later.value, self.then.time_ms)
-                    })
-                    .collect()
             }
+            // These are listed by their events and their access, or are the cluster's own bookkeeping.
+            Kind::Directory
+            | Kind::Channel
+            | Kind::Signatory
+            | Kind::Outpost
+            | Kind::Queue
+            | Kind::File
+            | Kind::Feed
+            | Kind::Canary => Ok(()),
+            _ if self.later.tombstone(entity)?.is_some() => Ok(()),
+            kind => {
+                let is_new = self.then.history(entity, 0, 1)?.is_empty();
+                self.add(kind.name(), id, "", first, if is_new { "created" } else { "changed" })
+            }
+        }
+    }
+
+    /// Finds the access that an entity gave in the restored state, and no longer gives in the later one.
+    fn access(&mut self, entity: &EntityRef, first: &Change) -> Result<(), BackupError> {
+        let id = entity.id.as_str();
+        let withdrawals: Vec<Withdrawal> = match entity.kind {
+            Kind::Account => match self.both::<Account>(id)? {
+                Some((then, later)) => access::of_account(id, &then, &later, self.then.time_ms),
+                None => Vec::new(),
+            },
             Kind::Directory => {
                 let then = self.then.entity::<Directory>(id)?.map(|read| read.value).unwrap_or_default();
                 let later = self.later.entity::<Directory>(id)?.map(|read| read.value).unwrap_or_default();
@@ -206,19 +318,11 @@ impl Comparison<'_> {
                 let both = self.both::<OfficeSync>(id)?;
                 both.and_then(|(then, later)| access::of_office_server(&then, &later)).into_iter().collect()
             }
-            // A queue is listed by its events, and the others are the cluster's own bookkeeping.
-            Kind::Queue | Kind::File | Kind::Feed | Kind::Canary => Vec::new(),
-            kind => {
-                let is_new = self.then.history(entity, 0, 1)?.is_empty();
-                if self.later.tombstone(entity)?.is_none() {
-                    self.add(kind.name(), id, "", first, if is_new { "created" } else { "changed" })?;
-                }
-                Vec::new()
-            }
+            _ => Vec::new(),
         };
-        for Withdrawal { command, holder, effect } in withdrawals {
-            self.add("access", &holder, "", first, effect)?;
-            self.withdrawals.push(serde_json::to_value((entity, command)).map_err(unwritten)?);
+        for withdrawal in withdrawals {
+            self.all
+                .withdraw(entity, Withdrawn { withdrawal, cluster: self.cluster, at_ms: first.decided_ms });
         }
         Ok(())
     }
@@ -302,12 +406,13 @@ impl Dropped {
     /// Returns the summary as text. `directory` is a restored data directory.
     pub fn text(&self, directory: &Path) -> String {
         let counts: Vec<String> = self.counts.iter().map(|(kind, count)| format!("{kind} {count}")).collect();
-        let mut lines = vec![format!(
-            "\nDROPPED: {} later entries, up to {}: {}",
-            self.entries,
-            self.until,
-            if counts.is_empty() { "nothing to list".to_owned() } else { counts.join(", ") }
-        )];
+        let found = match (counts.is_empty(), &self.incomplete) {
+            (false, _) => counts.join(", "),
+            (true, None) => "nothing to list".to_owned(),
+            (true, Some(_)) => "NOT KNOWN".to_owned(),
+        };
+        let until = if self.until.is_empty() { String::new() } else { format!(", up to {}", self.until) };
+        let mut lines = vec![format!("\nDROPPED: {} later entries{until}: {found}", self.entries)];
         if !self.items.is_empty() {
             let kinds = self.items.chunk_by(|a, b| a.kind == b.kind);
             let rows = kinds.flat_map(|items| items.iter().take(PRINTED_MAX)).cloned();

@@ -236,3 +236,33 @@ fn sent(withdrawal: access::Withdrawal) -> AnyCommand {
     assert_eq!(written, serde_json::to_value(&command).unwrap());
     command
 }
+
+#[test]
+fn the_withdrawals_of_two_histories_become_one_that_grants_nothing() {
+    use directory::Command::{PutGrant, PutPerson, RemovePerson};
+    let joined = |then: &Directory, ends: [Directory; 2]| {
+        let [one, other] =
+            ends.map(|later| access::of_directory(then, &later, &Catalogue::default()).remove(0));
+        let both =
+            [(&one, &other), (&other, &one)].map(|(one, other)| sent(access::join(one, other).unwrap()));
+        assert_eq!(both[0], both[1], "the order of the histories does not matter");
+        Directory::command_of(&both[0]).unwrap().clone()
+    };
+    let of =
+        |person: Option<Person>| region(true, Vec::from_iter(person.map(|one| Part::Person(Arc::new(one)))));
+    let then = of(Some(person(Role::Head, &["a", "b", "c"])));
+    let narrowed = || of(Some(person(Role::Head, &["a", "b"])));
+    assert_eq!(joined(&then, [of(None), narrowed()]), RemovePerson { id: "anna".into() });
+    let demoted = of(Some(person(Role::Officer, &["b", "c"])));
+    assert_eq!(joined(&then, [demoted, narrowed()]), PutPerson(person(Role::Officer, &["b"])));
+
+    let grant =
+        |offices: &[&str]| Grant { offices: strings(offices), ..Grant::standard(Grantee::Portal, "region") };
+    let of = |offices: &[&str]| region(true, vec![Part::Grant(Arc::new(grant(offices)))]);
+    let then = of(&["a", "b", "c"]);
+    assert_eq!(joined(&then, [of(&["a", "b"]), of(&["b", "c"])]), PutGrant(Box::new(grant(&["b"]))));
+    assert_eq!(
+        joined(&then, [of(&["a"]), of(&["c"])]),
+        PutGrant(Box::new(Grant::empty(Grantee::Portal, "region")))
+    );
+}

@@ -1,9 +1,11 @@
-//! Generated histories of a node, its target, a pulled copy and a standby. The oracle is a real restore.
+//! Generated histories of three nodes, their target, a pulled copy and a standby, and trees of restores. The oracle is a real restore.
 //!
 //! `OKNO_RECOVERY_SEEDS=FIRST..END` chooses the seeds. A failure prints its seed and a shrunk list of steps.
 
+mod nodes;
 mod oracle;
 mod steps;
+mod trees;
 
 use super::{host::Lone, standbys::Host, *};
 use crate::backup::{
@@ -31,8 +33,9 @@ struct Entry {
 struct World {
     host: Lone,
     settings: BackupSection,
-    tasks: Arc<BackupTasks<Lone>>,
-    archiver: Option<Archiver>,
+    /// The nodes by their ids, without one that is frozen.
+    nodes: BTreeMap<u64, nodes::Process>,
+    _server: Option<okno_bucket::stand_in::StandIn>,
     standby: Option<Host>,
     copy: Option<Target>,
     /// The secret key of each recipient set.
@@ -40,6 +43,9 @@ struct World {
     /// The history that the target has, by index.
     model: BTreeMap<u64, Entry>,
     scans: BTreeSet<Id>,
+    /// The scans that were removed from the cluster, and (`lost`) those that the target has lost.
+    removed: BTreeSet<Id>,
+    lost: BTreeSet<Id>,
     erasures: Vec<u64>,
     snapshot: Option<(u64, BTreeSet<Id>)>,
     /// True once the node was reverted to before something that the target has.
@@ -70,7 +76,7 @@ fn history(seed: u64) -> Vec<(Step, usize)> {
 
 /// Returns the number of real restores.
 fn run(steps: &[(Step, usize)]) -> Result<usize, String> {
-    let mut world = World::new(steps.first().is_none_or(|(_, choice)| choice % 4 > 0));
+    let mut world = World::new(steps.first().map_or(1, |(_, choice)| *choice));
     for (step, choice) in steps {
         world.take(*step, *choice)?;
     }
@@ -78,7 +84,8 @@ fn run(steps: &[(Step, usize)]) -> Result<usize, String> {
 }
 
 fn shrunk(mut steps: Vec<(Step, usize)>) -> Vec<(Step, usize)> {
-    for at in (0..steps.len()).rev() {
+    // The first step also chooses the world.
+    for at in (1..steps.len()).rev() {
         let shorter = [&steps[..at], &steps[at + 1..]].concat();
         if run(&shorter).is_err() {
             steps = shorter;
@@ -94,8 +101,10 @@ fn every_claimed_moment_really_restores() {
         <[_; 2]>::from(seeds.split_once("..").expect("FIRST..END")).map(|text| text.parse::<u64>().unwrap());
     let (mut restores, mut failures) = (0, Vec::new());
     for seed in first..end {
-        match run(&history(seed)) {
+        let is_tree = seed % 6 == 5;
+        match if is_tree { trees::run(seed) } else { run(&history(seed)) } {
             Ok(count) => restores += count,
+            Err(why) if is_tree => failures.push(format!("seed {seed}: {why}")),
             Err(why) if failures.len() < 5 => {
                 failures.push(format!("seed {seed}: {why}\n  {:?}", shrunk(history(seed))))
             }
@@ -118,6 +127,10 @@ fn each_planted_fault_is_found() {
         (SegmentIsUnchecked, Step::TruncateSegment, "does not restore"),
         (UnreadableIsAbsent, Step::CutRecord, "passes for absent"),
         (CopyTrustsSize, Step::DamageCopy, "does not heal"),
+        (NobodyStandsIn, Step::Freeze, "the archive stays"),
+        (LeaseIsLocal, Step::Freeze, "without its files"),
+        (LostListIsUnnoticed, Step::DeleteScan, "no check notices"),
+        (DamageIsKept, Step::DeleteObject, "outlives the policy"),
     ] {
         ACTIVE.set(Some(fault));
         // Histories without the step are skipped only to save time.
@@ -128,4 +141,6 @@ fn each_planted_fault_is_found() {
             "{fault:?} goes unnoticed"
         );
     }
+    ACTIVE.set(Some(LaterClustersAreIgnored));
+    assert!((0..20).any(|seed| trees::run(seed).is_err_and(|why| why.contains("returns"))));
 }

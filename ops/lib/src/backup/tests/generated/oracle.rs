@@ -64,7 +64,11 @@ impl World {
         ensure(revived.is_none(), || format!("the erasure at {revived:?} is not repeated"))?;
         let is_backup = found.usable().any(|one| one.index == index);
         let is_kept = |id: &Id| self.model.range(index..).all(|(_, later)| later.scans.contains(id));
-        let lost = own.scans.iter().filter(|id| is_backup || index <= found.files_to && is_kept(id));
+        let lost = own
+            .scans
+            .iter()
+            .filter(|id| !self.lost.contains(*id))
+            .filter(|id| is_backup || index <= found.files_to && is_kept(id));
         ensure(lost.into_iter().all(|id| !files::locations(folder, id).unwrap().is_empty()), || {
             format!("entry {index} lacks a scan")
         })
@@ -91,7 +95,7 @@ impl World {
         let claimed = spans
             .last()
             .map(|last| last.to.index)
-            .filter(|_| found.loss(0).is_none() && found.obstacle.is_none());
+            .filter(|_| found.loss_of_entries(0).is_none() && found.obstacle.is_none());
         ensure(default.as_ref().ok().copied() == claimed, || {
             format!("a default restore gives {default:?}, and {claimed:?} is claimed")
         })
@@ -137,11 +141,14 @@ impl World {
         if self.is_reverted {
             return self.switch_over();
         }
+        self.host.told().failed = None;
         for _ in 0..2 {
             self.commit();
             self.check();
-            self.archive();
+            self.archive(0);
         }
+        self.host.told().now_ms += HOUR_MS / 12;
+        self.nodes.values().for_each(|node| node.tasks.check());
         let (found, alarms) = (Inventory::of(&self.folder()).unwrap(), self.host.told().alarms.clone());
         let last =
             found.spans().pop().filter(|last| last.to.index == self.index() && found.loss(0).is_none());
@@ -151,7 +158,7 @@ impl World {
             BTreeSet::from_iter(Some(self.host.fixture().recipients.name()).filter(|name| name != "plain"));
         ensure(last.keys == own, || "the key in the settings is not enough".to_owned())?;
         self.restores(&self.folder(), &found, &last, last.to.index)?;
-        let is_true = |(kind, text): (&BackupAlarm, &String)| {
+        let is_true = |((_, kind), text): (&(u64, BackupAlarm), &String)| {
             *kind == BackupAlarm::Target
                 || text.contains("vanished")
                 || text.contains("is unreadable") && !text.contains("@eaDir")
@@ -165,6 +172,29 @@ impl World {
         let newest = self.folder().newest().unwrap();
         ensure(newest.is_some_and(|newest| newest.index == self.index()), || {
             "no backup was taken when one was due".to_owned()
-        })
+        })?;
+        let scans = Inventory::listed(&self.folder(), &NoObserver).unwrap().loss(0);
+        ensure(scans.is_none(), || format!("a backup leaves a loss: {scans:?}"))?;
+        self.outlive_policy()
+    }
+
+    /// Lets the policy's two days pass, and one more for a scan that no record knew. Nothing older may be left then.
+    fn outlive_policy(&mut self) -> Verdict {
+        let (folder, index) = (self.folder(), self.index());
+        let found = Inventory::of(&folder).unwrap();
+        if self.removed.is_empty() && found.usable().count() == found.backups.len() {
+            return Ok(());
+        }
+        for _ in 0..3 {
+            self.take(Step::PassDay, 0)?;
+        }
+        let mut left = folder.backup_ids().unwrap();
+        left.retain(|id| Manifest::order(id).0 <= index);
+        let segments = archive::all_segments(&folder, 1).unwrap();
+        left.extend(segments.iter().filter(|name| name.to <= index).map(|name| name.text()));
+        let scans =
+            self.removed.difference(&self.scans).flat_map(|id| files::locations(&folder, id).unwrap());
+        left.extend(scans.map(|path| path.display().to_string()));
+        ensure(left.is_empty(), || format!("something outlives the policy: {left:?}"))
     }
 }

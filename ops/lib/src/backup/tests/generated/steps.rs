@@ -1,7 +1,14 @@
 //! The steps of a generated history: the node's work, and the faults of the target, the clock and the operator.
 
 use super::*;
-use crate::backup::{files::follow::FileArchiver, inventory::Inventory, pull, scrub::scrub};
+use crate::backup::{
+    files,
+    inventory::Inventory,
+    pull,
+    scrub::scrub,
+    system::{LOCKS, Locks},
+    tests::host::Failure,
+};
 
 pub(super) const MINUTE_MS: i64 = 60_000;
 pub(super) const HOUR_MS: i64 = 60 * MINUTE_MS;
@@ -37,10 +44,14 @@ pub(super) enum Step {
     Revert,
     Follow,
     Judge,
+    FailNode,
+    Freeze,
+    DeleteScan,
+    RaiseLevel,
 }
 
 /// The steps with their weights. Those above 2 are in every history.
-pub(super) const STEPS: [(Step, u32); 27] = {
+pub(super) const STEPS: [(Step, u32); 31] = {
     use Step::*;
     [
         (Work, 8),
@@ -70,24 +81,47 @@ pub(super) const STEPS: [(Step, u32); 27] = {
         (Revert, 2),
         (Follow, 1),
         (Judge, 2),
+        (FailNode, 2),
+        (Freeze, 2),
+        (DeleteScan, 2),
+        (RaiseLevel, 1),
     ]
 };
 
 impl World {
-    pub fn new(is_encrypted: bool) -> Self {
-        let host = Lone::new(Fixture::new(false));
-        let settings =
-            BackupSection { keep_last: 1, keep_daily: 2, keep_weekly: 0, keep_monthly: 0, ..host.settings() };
+    /// `choice` decides on encryption, the medium, its locks and the feature level.
+    pub fn new(choice: usize) -> Self {
+        let (is_encrypted, is_bucket) = (!choice.is_multiple_of(4), choice.is_multiple_of(7));
+        let locks = [Locks::Shared, Locks::Local, Locks::Failing][choice % 3];
+        let level = if locks != Locks::Failing && choice % 5 < 2 { 11 } else { 12 };
+        LOCKS.set(locks);
+        let (bucket, _server) =
+            if is_bucket { okno_bucket::stand_in::empty_place() } else { Default::default() };
+        let mut fixture = if is_bucket { buckets::in_bucket(false, &bucket) } else { Fixture::new(false) };
+        fixture.node.raise(level);
+        let host = Lone::new(fixture);
+        let target = if is_bucket { PathBuf::new() } else { host.settings().target };
+        let settings = BackupSection {
+            target,
+            bucket,
+            keep_last: 1,
+            keep_daily: 2,
+            keep_weekly: 0,
+            keep_monthly: 0,
+            ..host.settings()
+        };
         let mut world = Self {
-            tasks: host.start(settings.clone()),
+            nodes: BTreeMap::new(),
+            _server,
             host,
             settings,
-            archiver: None,
             standby: None,
             copy: None,
             keys: BTreeMap::new(),
             model: BTreeMap::new(),
             scans: BTreeSet::new(),
+            removed: BTreeSet::new(),
+            lost: BTreeSet::new(),
             erasures: Vec::new(),
             snapshot: None,
             is_reverted: false,
@@ -96,6 +130,8 @@ impl World {
         };
         if is_encrypted {
             world.change_key();
+        } else {
+            world.restart();
         }
         world.commit();
         world.check();
@@ -104,7 +140,11 @@ impl World {
     }
 
     pub fn folder(&self) -> Folder {
-        Target::open(&self.settings.target).unwrap().folder(CLUSTER)
+        self.host.fixture_folder()
+    }
+
+    pub fn level(&self) -> u32 {
+        self.host.fixture().node.state.reader().view().level().unwrap()
     }
 
     pub fn index(&self) -> u64 {
@@ -142,24 +182,27 @@ impl World {
         });
     }
 
-    pub fn archive(&mut self) {
-        self.tasks.archive_turn(&mut self.archiver, &mut true);
-        let fixture = self.host.fixture();
-        if self.archiver.is_some() && fixture.folder().newest().is_ok_and(|newest| newest.is_some()) {
-            fixture.follow(&mut FileArchiver::default(), 1);
-        }
+    pub fn upload(&mut self) -> Id {
+        let (text, mut id) =
+            (format!("scan {}", self.host.told().now_ms + self.index().cast_signed()), [0; 32]);
+        self.record(|node, scans| {
+            id = node.upload(&text);
+            scans.insert(id);
+        });
+        id
     }
 
-    /// Lets five minutes pass, in which the node looks at its target.
+    /// Lets five minutes pass, in which the first node looks at its target.
     pub fn check(&mut self) {
         self.host.told().now_ms += 5 * MINUTE_MS;
-        drop(self.tasks.compare_history(&self.folder()));
-        self.tasks.check();
+        let first = self.first();
+        drop(first.compare_history(&self.folder()));
+        first.check();
     }
 
     fn restart(&mut self) {
-        self.archiver = None;
-        self.tasks = self.host.start(self.settings.clone());
+        self.host.told().alarms.clear();
+        self.nodes = (1..=3).map(|id| (id, nodes::Process::start(&self.host, id, &self.settings))).collect();
     }
 
     fn change_key(&mut self) {
@@ -203,6 +246,7 @@ impl World {
         {
             return Ok(());
         }
+        self.host.told().failed = None;
         let mut fixture = self.host.fixture();
         let path = fixture.root.join(format!("reverted-{}", Uuid::new_v4()));
         fs::rename(fixture.root.join("snapshot"), &path).unwrap();
@@ -249,7 +293,7 @@ impl World {
             backup.encrypted(),
             &file.sha256,
         );
-        path.exists().then_some(path)
+        self.folder().medium().stat(&path).unwrap().map(|_| path)
     }
 
     fn flip(&mut self, path: Option<PathBuf>, choice: usize) {
@@ -332,27 +376,70 @@ impl World {
         ensure(is_healed, || format!("the copy does not heal {}", twin.display()))
     }
 
+    /// Deletes a scan, its list, or both. If the cluster still has the scan, a listing must notice.
+    fn delete_scan(&mut self, choice: usize) -> Verdict {
+        let id = self.upload();
+        (0..3).for_each(|turn| self.archive(turn));
+        let folder = self.folder();
+        let (places, list) =
+            (files::locations(&folder, &id).unwrap(), files::lists::names(&folder).unwrap().pop());
+        if !choice.is_multiple_of(3) {
+            folder.medium().remove(&Vec::from_iter(list.map(|name| name.path(&folder)))).unwrap();
+        }
+        if choice % 3 == 1 || places.is_empty() {
+            return Ok(());
+        }
+        folder.medium().remove(&places).unwrap();
+        self.lost.insert(id);
+        let objection = Inventory::listed(&folder, &NoObserver).unwrap().objection();
+        ensure(objection.is_some(), || "no check notices a lost scan".to_owned())
+    }
+
     pub fn take(&mut self, step: Step, choice: usize) -> Verdict {
         let (folder, root) = (self.folder(), self.host.fixture().root.clone());
+        let medium = folder.medium();
         match step {
+            // These need a file system, or file times that are finer than a bucket's seconds.
+            Step::AddForeignFiles
+            | Step::FlipSegment
+            | Step::FlipObject
+            | Step::CutRecord
+            | Step::DamageCopy
+                if medium.is_bucket() => {}
             Step::Work | Step::WorkUnarchived => {
                 (0..=choice % 3).for_each(|_| self.commit());
                 if step == Step::Work {
-                    self.archive();
+                    self.archive(choice);
                 }
                 // Most rounds end their segment.
-                self.archiver.iter_mut().filter(|_| !choice.is_multiple_of(5)).for_each(Archiver::reset);
+                self.nodes
+                    .values_mut()
+                    .filter_map(|node| node.log.writer.as_mut())
+                    .filter(|_| !choice.is_multiple_of(5))
+                    .for_each(Archiver::reset);
             }
             Step::Upload => {
-                let text = format!("scan {}", Uuid::new_v4());
-                self.record(|node, scans| scans.extend([node.upload(&text)]));
-                self.archive();
+                self.upload();
+                self.archive(choice);
             }
             Step::RemoveScan => {
                 if let Some(id) = self.scans.pop_first() {
                     self.record(|node, _| node.remove(&id));
+                    self.removed.insert(id);
                 }
             }
+            Step::FailNode => {
+                let failure = if choice.is_multiple_of(2) {
+                    Failure::CutOff(self.index())
+                } else {
+                    Failure::Quarantined
+                };
+                self.host.told().failed = Some((1 + choice as u64 % 3, failure));
+                self.expect_archived(choice)?;
+            }
+            Step::Freeze => self.freeze(choice)?,
+            Step::DeleteScan => self.delete_scan(choice)?,
+            Step::RaiseLevel if self.level() < 12 => self.record(|node, _| node.raise(12)),
             Step::Erase if !self.is_reverted => {
                 let case = format!("erased-{}", self.index());
                 self.record(|node, _| node.bury(&format!("case/{case}")));
@@ -360,14 +447,17 @@ impl World {
                 self.host.fixture().note_erasure(CLUSTER, after, index, &case);
                 self.erasures.push(index);
             }
-            Step::Check => self.check(),
+            Step::Check => {
+                self.check();
+                self.nodes[&(1 + choice as u64 % 3)].tasks.check();
+            }
             Step::PassDay => {
                 self.host.told().now_ms += 24 * HOUR_MS;
                 self.commit();
                 self.check();
             }
             Step::Restart => self.restart(),
-            Step::AbortBackup => drop(self.tasks.create(&StopAt::new(choice % 40))),
+            Step::AbortBackup => drop(self.first().create(&StopAt::new(choice % 40))),
             Step::ChangeKey => self.change_key(),
             Step::ClockAhead => {
                 self.commit();
@@ -384,20 +474,26 @@ impl World {
                     fs::write(one.path().join(".DS_Store"), "x").unwrap();
                 }
             }
-            Step::DeleteSegment => {
-                self.segment(choice).iter().for_each(|path| fs::remove_file(path).unwrap())
-            }
+            Step::DeleteSegment => medium.remove(self.segment(choice).as_slice()).unwrap(),
             Step::TruncateSegment => self
                 .segment(choice)
                 .iter()
-                .for_each(|path| fs::write(path, &"cut"[..choice % 2 * 3]).unwrap()),
+                .for_each(|path| medium.write(path, &b"cut"[..choice % 2 * 3]).unwrap()),
             Step::FlipSegment => self.flip(self.segment(choice), choice),
-            Step::DeleteObject => self.object(choice).iter().for_each(|path| fs::remove_file(path).unwrap()),
+            Step::DeleteObject => medium.remove(self.object(choice).as_slice()).unwrap(),
             Step::FlipObject => self.flip(self.object(choice), choice),
-            Step::BreakManifest => self
-                .backup(choice)
-                .iter()
-                .for_each(|one| flip(&folder.backups().join(&one.id).join(manifest::FILE), choice % 100)),
+            Step::BreakManifest => {
+                if let Some(path) =
+                    self.backup(choice).map(|one| folder.backups().join(&one.id).join(manifest::FILE))
+                {
+                    let mut bytes = medium.read(&path, u64::MAX).unwrap().unwrap();
+                    bytes[choice % 100] ^= 0x10;
+                    medium.write(&path, &bytes).unwrap();
+                }
+            }
+            Step::Wipe if medium.is_bucket() => {
+                medium.remove(&Vec::from_iter(medium.sizes(folder.path()).unwrap().into_keys())).unwrap()
+            }
             Step::Wipe => crate::backup::target::remove(folder.path()).unwrap(),
             Step::Prune => {
                 let policy = Policy { last: 1, daily: choice % 3, weekly: 0, monthly: 0 };
@@ -411,9 +507,11 @@ impl World {
             Step::DamageCopy => self.damage_copy(choice)?,
             Step::Snapshot if !self.is_reverted => self.take_snapshot(),
             Step::Revert if !self.is_reverted => self.revert(choice.is_multiple_of(2))?,
-            Step::Follow if !self.is_reverted && folder.path().exists() => self.follow(),
+            Step::Follow if !self.is_reverted && !medium.names(folder.path()).unwrap().is_empty() => {
+                self.follow()
+            }
             Step::Judge => self.judge(choice)?,
-            Step::Erase | Step::Snapshot | Step::Revert | Step::Follow => {}
+            Step::Erase | Step::Snapshot | Step::Revert | Step::Follow | Step::RaiseLevel => {}
         }
         ensure(self.is_reverted || self.host.told().fork.is_none(), || {
             format!("a healthy node closes: {:?}", self.host.told().fork)

@@ -1,13 +1,11 @@
 //! The log archive: a copy of the log entries applied between backups, which allows point-in-time restore.
 //!
-//! One node appends to the archive on the backup target every few seconds. Entries are stored in segments. A
+//! Nodes append to the archive on the backup target every few seconds (`writer`). Entries are stored in segments. A
 //! segment's name contains its first and last index and the hash chain after its last entry. A node cannot
 //! decrypt what it wrote, but the name still shows where the archive ends and whether it belongs to the
 //! node's own history.
 //!
-//! A segment appears complete or not at all. In a directory, a small segment grows by being rewritten under a new
-//! name with the same first index, after which the smaller version is deleted. A bucket gets only the new entries, as
-//! a short segment of their own. When the segment closes, it is written once as a whole and replaces the short ones.
+//! A segment appears complete or not at all, and never changes. Segments may overlap, because there may be several writers.
 //!
 //! The plaintext layout is as follows, with sizes in bytes and big-endian integers:
 //!
@@ -19,13 +17,17 @@
 //! Invariant: segments are contiguous, or else readers report where the gap starts ([`check`], [`read`]). A
 //! writer never leaves a gap silently: it resumes only after a new backup.
 
+mod writer;
+
+pub use writer::{ArchiveStatus, Archiver};
+
 use super::{
     BackupError, Observer, Phase,
-    crypt::{Identities, Recipients},
+    crypt::Identities,
     manifest::Manifest,
-    objects::{self, HashingWriter, Progress},
-    sidecar::{Sidecar, Sidecars},
-    target::{Folder, WorkLock},
+    objects::{self, Progress},
+    sidecar::Sidecars,
+    target::{self, Folder},
 };
 use okno_storage::{
     error::StorageError,
@@ -34,9 +36,8 @@ use okno_storage::{
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::{
-    io::{ErrorKind, Read, Write},
+    io::{ErrorKind, Read},
     path::PathBuf,
-    time::{Duration, Instant},
 };
 use uuid::Uuid;
 
@@ -44,11 +45,6 @@ const MAGIC: &[u8; 8] = b"OKNOSEG1";
 const FORMAT: u32 = 1;
 /// The size at which a segment is closed and a new one started, which bounds the cost of rewriting it.
 pub const SEGMENT_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// The age at which a segment is closed, which bounds the history lost with one damaged file.
-pub const SEGMENT_AGE_MAX: Duration = Duration::from_secs(300);
-/// The maximum number of entries read from the log at a time.
-const ENTRIES: u64 = 1_024;
-const ENTRIES_BYTES: usize = 1024 * 1024;
 /// The maximum size of a segment file that is read into memory; a larger one is damaged. It leaves room for
 /// encryption and for overshooting [`SEGMENT_BYTES_MAX`], since an entry is far smaller than a segment.
 const FILE_BYTES_MAX: u64 = 2 * SEGMENT_BYTES_MAX as u64 + 1024 * 1024;
@@ -155,20 +151,29 @@ pub fn last_segment(
     }
 }
 
-/// Lists the segments that begin at `from` or later: the current ones, and those that lie within a longer one.
+/// Lists the segments that begin at `from` or later: the current ones, and those that lie within a longer one. In a
+/// directory, it adds those that begin earlier and reach `from`, because another writer's segment may still grow there.
 pub(super) fn list(
     folder: &Folder,
     generation: u64,
     from: u64,
 ) -> Result<(Vec<SegmentName>, Vec<SegmentName>), BackupError> {
-    let names = folder.medium().names_after(&folder.archive(generation), &format!("{from:020}"))?;
+    let (medium, directory, from) = (folder.medium(), folder.archive(generation), format!("{from:020}"));
+    let names = if medium.is_bucket() {
+        medium.names_after(&directory, &from)?
+    } else {
+        let mut names = target::unsorted_names(&directory)?;
+        names.retain(|name| name.split_once('-').is_some_and(|(_, to)| to >= from.as_str()));
+        names
+    };
     Ok(arrange(names.iter().map(String::as_str)))
 }
 
 /// Sorts the segments among file names into the current ones and those that lie within a longer one.
 pub(super) fn arrange<'a>(names: impl Iterator<Item = &'a str>) -> (Vec<SegmentName>, Vec<SegmentName>) {
     let mut found: Vec<SegmentName> = names.filter_map(SegmentName::parse).collect();
-    found.sort_by_key(|name| (name.from, std::cmp::Reverse(name.to)));
+    // The order is total, so that two writers never choose different ones of two equal segments.
+    found.sort_by(|one, other| (one.from, other.to, one).cmp(&(other.from, one.to, other)));
     let mut reached = 0;
     found.into_iter().partition(|name| {
         let extends = name.to > reached;
@@ -182,303 +187,6 @@ pub(super) fn arrange<'a>(names: impl Iterator<Item = &'a str>) -> (Vec<SegmentN
 pub struct Archived {
     pub entry: LogEntry,
     pub time_ms: i64,
-}
-
-/// The status of the archive after one [`Archiver::turn`].
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ArchiveStatus {
-    /// The archive is up to date: it reaches this index, which covers everything applied when the turn began.
-    CaughtUp(u64),
-    /// There is no backup for the archive to start from. The first backup becomes due automatically.
-    NoBackup,
-    /// The next entries were truncated from the log before they were archived. The archive can resume only
-    /// after a new backup.
-    Gap { archived: u64, detail: String },
-    /// This node has applied less than the archive or the newest backup contains, and must catch up first.
-    Behind { archived: u64 },
-}
-
-/// The place in the open segment at which a file begins.
-#[derive(Clone, Copy)]
-struct Start {
-    from: u64,
-    before: [u8; 32],
-    first_ms: i64,
-    /// The offset of the first entry in the segment's body.
-    offset: usize,
-}
-
-/// The segment that is still being appended to.
-struct OpenSegment {
-    start: Start,
-    /// The first entry that is not on the target yet.
-    unwritten: Option<Start>,
-    last: Position,
-    body: Vec<u8>,
-    begun: Instant,
-    /// The files on the target that hold the segment so far, each with its sidecar.
-    files: Vec<Vec<PathBuf>>,
-}
-
-/// The writer of the log archive. It holds the lock for [`super::target::Work::Archive`] until it is dropped.
-pub struct Archiver {
-    folder: Folder,
-    generation: u64,
-    recipients: Recipients,
-    lock: WorkLock,
-    /// The position of the last archived entry; `None` until the archive has been matched against the node's
-    /// history.
-    end: Option<Position>,
-    open: Option<OpenSegment>,
-    /// The short segments that the last closed one replaced. They are deleted when the next one closes, so that a
-    /// listing in progress finds one or the other.
-    replaced: Vec<PathBuf>,
-}
-
-impl Archiver {
-    pub fn new(folder: Folder, generation: u64, recipients: Recipients, lock: WorkLock) -> Self {
-        Self { folder, generation, recipients, lock, end: None, open: None, replaced: Vec::new() }
-    }
-
-    /// Archives the entries applied since the previous call. After an error, the in-memory state is discarded
-    /// and the next call rereads the target.
-    pub fn turn(
-        &mut self,
-        source: &dyn LogSource,
-        observer: &dyn Observer,
-    ) -> Result<ArchiveStatus, BackupError> {
-        let turn = self.try_turn(source, observer);
-        if turn.is_err() {
-            self.reset();
-        }
-        turn
-    }
-
-    fn try_turn(
-        &mut self,
-        source: &dyn LogSource,
-        observer: &dyn Observer,
-    ) -> Result<ArchiveStatus, BackupError> {
-        let applied = source.applied();
-        if self.end.is_none()
-            && let Some(turn) = self.find_resume_point(source, applied)?
-        {
-            return Ok(turn);
-        }
-        let Some(mut end) = self.end else { return Ok(ArchiveStatus::CaughtUp(applied)) };
-        while end.index < applied {
-            observer.step("entries")?;
-            let to = applied.min(end.index + ENTRIES);
-            let entries = source.entries(end.index + 1, to + 1, ENTRIES_BYTES)?;
-            let positions = source.positions(end.index, entries.len())?;
-            if entries.first().is_none_or(|e| e.index != end.index + 1) || positions.len() != entries.len() {
-                self.write(observer)?;
-                self.reset();
-                let detail = format!("entry {} was cut from the log before it was archived", end.index + 1);
-                return Ok(ArchiveStatus::Gap { archived: end.index, detail });
-            }
-            for (entry, position) in entries.iter().zip(positions) {
-                if entry.index != position.index {
-                    return Err(BackupError::damaged("journal", format!("row {} is missing", entry.index)));
-                }
-                self.push(end, entry, position);
-                end = position;
-            }
-            if self.open.as_ref().is_some_and(|open| open.body.len() >= SEGMENT_BYTES_MAX) {
-                self.write(observer)?;
-                self.close(observer)?;
-            }
-        }
-        self.write(observer)?;
-        self.end = Some(end);
-        if self.open.as_ref().is_some_and(|open| open.begun.elapsed() >= SEGMENT_AGE_MAX) {
-            self.close(observer)?;
-        }
-        Ok(ArchiveStatus::CaughtUp(end.index))
-    }
-
-    /// Discards the in-memory state, so that the next turn rereads the target.
-    pub fn reset(&mut self) {
-        self.end = None;
-        self.open = None;
-    }
-
-    /// Finds the position from which to continue and stores it in `end`. Returns a status instead if
-    /// archiving cannot continue now.
-    ///
-    /// The archive normally continues after its last segment. If there is no segment, or the next entries
-    /// were truncated from the log, it continues after the earliest later backup whose following entries are
-    /// still in the log. That keeps as much history as possible restorable.
-    fn find_resume_point(
-        &mut self,
-        source: &dyn LogSource,
-        applied: u64,
-    ) -> Result<Option<ArchiveStatus>, BackupError> {
-        self.folder.medium().make_folder(&self.folder.archive(self.generation))?;
-        let backups = super::manifest::readable(&self.folder)?;
-        let mut backups: Vec<u64> =
-            backups.iter().filter(|m| m.generation == self.generation).map(|m| m.index).collect();
-        backups.sort_unstable();
-        let Some(newest) = backups.last().copied() else { return Ok(Some(ArchiveStatus::NoBackup)) };
-        let last = segments(&self.folder, self.generation)?.pop();
-        let archived = last.as_ref().map_or(0, |name| name.to);
-        if applied < archived.max(newest) {
-            return Ok(Some(ArchiveStatus::Behind { archived }));
-        }
-        if let Some(name) = last {
-            let position = position_at(source, archived)?;
-            if !hex::encode(position.chain).starts_with(&name.chain) {
-                return Err(BackupError::damaged(
-                    self.folder.archive(self.generation).join(name.text()).display().to_string(),
-                    "does not end in this node's history: another cluster writes there, or this node's data are wrong",
-                ));
-            }
-            self.remove_outdated(source)?;
-            if archived == applied || log_contains(source, archived + 1)? {
-                self.end = Some(position);
-                return Ok(None);
-            }
-            if newest <= archived {
-                let detail = format!("entry {} was cut from the log before it was archived", archived + 1);
-                return Ok(Some(ArchiveStatus::Gap { archived, detail }));
-            }
-        }
-        let mut begin = newest;
-        for index in backups.into_iter().filter(|index| *index > archived) {
-            if index == applied || log_contains(source, index + 1)? {
-                begin = index;
-                break;
-            }
-        }
-        self.end = Some(position_at(source, begin)?);
-        Ok(None)
-    }
-
-    /// Deletes the outdated, smaller versions of segments that a crash left behind. One of another history stays as evidence.
-    fn remove_outdated(&self, source: &dyn LogSource) -> Result<(), BackupError> {
-        let (folder, generation) = (&self.folder, self.generation);
-        let (_, outdated) = list(folder, generation, 0)?;
-        let sidecars =
-            if outdated.is_empty() { Sidecars::default() } else { Sidecars::list(folder, generation)? };
-        let mut paths = Vec::new();
-        for name in outdated {
-            if hex::encode(position_at(source, name.to)?.chain).starts_with(&name.chain) {
-                paths.push(folder.archive(generation).join(name.text()));
-                paths.extend(sidecars.of(&name).iter().map(|one| one.path(folder, generation)));
-            }
-        }
-        folder.medium().remove(&paths)
-    }
-
-    fn push(&mut self, before: Position, entry: &LogEntry, position: Position) {
-        let start = Start { from: entry.index, before: before.chain, first_ms: position.time_ms, offset: 0 };
-        let open = self.open.get_or_insert_with(|| OpenSegment {
-            start,
-            unwritten: None,
-            last: position,
-            body: Vec::new(),
-            begun: Instant::now(),
-            files: Vec::new(),
-        });
-        open.unwritten.get_or_insert(Start { offset: open.body.len(), ..start });
-        let kind = match entry.kind {
-            EntryKind::Normal => 0,
-            EntryKind::Configuration => 1,
-        };
-        open.body.extend_from_slice(&entry.index.to_be_bytes());
-        open.body.extend_from_slice(&entry.term.to_be_bytes());
-        open.body.push(kind);
-        open.body.extend_from_slice(&position.time_ms.to_be_bytes());
-        let length = u32::try_from(entry.data.len()).expect("entries are bounded far below 4 GiB");
-        open.body.extend_from_slice(&length.to_be_bytes());
-        open.body.extend_from_slice(&entry.data);
-        open.last = position;
-    }
-
-    /// Durably writes the open segment's new entries, if it has any.
-    fn write(&mut self, observer: &dyn Observer) -> Result<(), BackupError> {
-        let Some(mut open) = self.open.take() else { return Ok(()) };
-        if let Some(unwritten) = open.unwritten.take() {
-            if self.folder.medium().is_bucket() {
-                let short = self.store(&open, unwritten, observer)?;
-                open.files.push(short);
-            } else {
-                let longer = self.store(&open, open.start, observer)?;
-                self.folder.medium().remove(&std::mem::replace(&mut open.files, vec![longer]).concat())?;
-            }
-        }
-        self.open = Some(open);
-        Ok(())
-    }
-
-    /// Ends the open segment, whose entries must all be written. If they lie in several files, one replaces them.
-    pub(super) fn close(&mut self, observer: &dyn Observer) -> Result<(), BackupError> {
-        let Some(open) = self.open.take().filter(|open| open.files.len() > 1) else { return Ok(()) };
-        self.store(&open, open.start, observer)?;
-        self.folder.medium().remove(&std::mem::replace(&mut self.replaced, open.files.concat()))
-    }
-
-    /// Writes the entries of `open` from `start` on as one file. Returns its path, and that of its sidecar.
-    fn store(
-        &mut self,
-        open: &OpenSegment,
-        start: Start,
-        observer: &dyn Observer,
-    ) -> Result<Vec<PathBuf>, BackupError> {
-        let header = SegmentHeader {
-            format: FORMAT,
-            cluster: self.folder.cluster,
-            generation: self.generation,
-            from: start.from,
-            to: open.last.index,
-            chain_before: hex::encode(start.before),
-            chain: hex::encode(open.last.chain),
-            first_ms: start.first_ms,
-            last_ms: open.last.time_ms,
-        };
-        let name = SegmentName {
-            from: start.from,
-            to: open.last.index,
-            chain: header.chain[..16].to_owned(),
-            encrypted: !self.recipients.is_empty(),
-        };
-        let text = serde_json::to_vec(&header).expect("plain values have a JSON form");
-        let length = u32::try_from(text.len()).expect("a header has a few hundred bytes");
-        let mut hash = Sha256::new();
-        let parts: [&[u8]; 4] = [MAGIC, &length.to_be_bytes(), &text, &open.body[start.offset..]];
-        observer.step("segment")?;
-        let path = self.folder.archive(self.generation).join(name.text());
-        let io = BackupError::io(&path);
-        let staged = HashingWriter::new(self.folder.medium().stage(&self.lock.temporary(), &path)?);
-        let mut seal = self.recipients.seal(staged).map_err(&io)?;
-        for part in parts {
-            hash.update(part);
-            seal.write_all(part).map_err(&io)?;
-        }
-        seal.write_all(&hash.finalize()).map_err(&io)?;
-        let HashingWriter { into: staged, hash, bytes } = seal.finish().map_err(&io)?;
-        staged.sync()?;
-        observer.step("segment written")?;
-        self.lock.confirm()?;
-        staged.commit()?;
-        observer.step("segment in place")?;
-        let sidecar = Sidecar {
-            segment: name,
-            chain_before: header.chain_before[..16].to_owned(),
-            last_ms: header.last_ms,
-            recipients: self.recipients.name(),
-            stored: (bytes, objects::sum(hash)),
-        };
-        let written = sidecar.write(&self.folder, self.generation);
-        let written = written.inspect_err(|error| tracing::warn!(%error, "a segment has no sidecar"));
-        Ok([path.clone()].into_iter().chain(written).collect())
-    }
-}
-
-/// Returns true if the log still contains the entry at `index`.
-fn log_contains(source: &dyn LogSource, index: u64) -> Result<bool, BackupError> {
-    let found = source.entries(index, index + 1, 1)?;
-    Ok(found.first().is_some_and(|entry| entry.index == index))
 }
 
 pub(super) fn position_at(source: &dyn LogSource, index: u64) -> Result<Position, BackupError> {
@@ -602,7 +310,7 @@ pub fn scrub(
     Ok((count, damaged))
 }
 
-/// Reads the archived entries that follow `after` (an index and its hash chain), segment by segment, up to
+/// Reads the archived entries that follow `after` (an index and its hash chain, if that is known), segment by segment, up to
 /// the first gap. `take` receives each segment's entries and returns whether to continue. Returns the last
 /// index passed to `take`.
 pub fn read(
@@ -652,7 +360,7 @@ pub fn read_from(
             other => other?,
         };
         let location = name.text();
-        if header.from == at + 1 && header.chain_before != chain {
+        if header.from == at + 1 && !chain.is_empty() && header.chain_before != chain {
             return Err(BackupError::damaged(
                 location,
                 "the hash chain before it is not the one it continues",
