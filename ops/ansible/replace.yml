@@ -28,23 +28,17 @@
   gather_facts: false
   any_errors_fatal: true
   tasks:
-    - name: Work on this host
+    - name: Revoke them
       delegate_to: localhost
       run_once: true
-      block:
-        - name: Revoke them
-          ansible.builtin.command:
-            argv: ["{{ okno_program }}", certificates, --dir, "{{ okno_authorities }}", revoke, "peer/{{ old }}"]
-          register: revoked
-          changed_when: revoked.rc == 0
-          failed_when: revoked.rc != 0 and 'no such certificate' not in revoked.stderr
-        - name: Render the new revocation lists
-          ansible.builtin.command:
-            argv: ["{{ okno_ctl[0] }}", deploy, renew, --topology, "{{ okno_topology }}", --dir, "{{ okno_dir }}", -o, json]
-          register: rendered
-          changed_when: rendered.rc == 0 and (rendered.stdout | from_json).changed | length > 0
-    - name: Read the inventory again
-      ansible.builtin.meta: refresh_inventory
+      ansible.builtin.command:
+        argv: ["{{ okno_program }}", certificates, --dir, "{{ okno_authorities }}", revoke, "peer/{{ old }}"]
+      register: revoked
+      changed_when: revoked.rc == 0
+      failed_when: revoked.rc != 0 and 'no such certificate' not in revoked.stderr
+    - name: Render the new revocation lists
+      ansible.builtin.import_tasks: tasks/render.yml
+      vars: {action_word: renew}
 
 - name: Tell all hosts
   ansible.builtin.import_playbook: install.yml

@@ -17,8 +17,9 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from hosts import Host, Network, prepare_root, run, wait_until
+from hosts import Network, prepare_root, run, wait_until
 from released import Released
+from restore import Restore
 from story import OKNOCTL, PLAYBOOK, TOPOLOGY, Story
 
 REST = """
@@ -156,9 +157,6 @@ class Life(Story):
         self.expect_healthy("members", "certificates", "backups", "standby", "signers", "offices", "security")
         self.check_prometheus()
 
-    def wait_for_standby(self, host: Host) -> None:
-        wait_until("the standby", lambda: host.attempt("runuser -u okno -- oknoctl standby status --target /mnt/backup").returncode == 0)
-
     def check_prometheus(self) -> None:
         rendered = self.operator.root / "root/okno-deploy/rendered"
         with tempfile.TemporaryDirectory() as folder:
@@ -273,6 +271,7 @@ def main() -> None:
     parser.add_argument("new", type=Path, help="the packages of the upgrade and of the operator's host")
     parser.add_argument("--root", type=Path, required=True, help="the hosts' shared root; it is made once")
     parser.add_argument("--released", action="store_true", help="OLD holds the .deb of a release: install it by hand, and upgrade it")
+    parser.add_argument("--restore", action="store_true", help="install NEW, and restore it from its backups")
     parser.add_argument("--isolated", action="store_true", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     if not arguments.isolated:
@@ -281,7 +280,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="okno-check.") as work:
         network = Network(arguments.root.resolve(), Path(work), {"old": arguments.old.resolve(), "new": arguments.new.resolve()})
         try:
-            story = Released(network) if arguments.released else Life(network)
+            story = Released(network) if arguments.released else Restore(network) if arguments.restore else Life(network)
             for step in story.steps():
                 began = time.monotonic()
                 step()

@@ -201,6 +201,17 @@ class Network:
             self.hosts[name].wait_for_boot()
         return [self.hosts[name] for name in names]
 
+    def reinstall(self, *names: str) -> None:
+        """Cuts the power of these hosts, and boots empty ones in their place."""
+        for name in names:
+            self.hosts[name].switch_off()
+        for name in names:
+            run("umount", self.hosts.pop(name).root)
+            shutil.rmtree(self.work / name)
+        # The kernel removes a container's link some time after its end.
+        wait_until("the links to go", lambda: not any(f"vb-{name}@" in run("ip", "link") for name in names))
+        self.boot(*names)
+
     def close(self) -> None:
         for host in self.hosts.values():
             host.switch_off()

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from clerk import PASSWORD
-from hosts import Network
+from hosts import Host, Network, wait_until
 
 TOPOLOGY = """\
 name = "region-42"
@@ -72,6 +72,10 @@ class Story:
                 return
             assert time.monotonic() < deadline, report
             time.sleep(2)
+
+    def wait_for_standby(self, host: Host, options: str = "") -> None:
+        status = f"runuser -u okno -- oknoctl standby status --target /mnt/backup {options}"
+        wait_until("the standby", lambda: host.attempt(status).returncode == 0)
 
     def sign_in(self) -> None:
         self.operator.sh(f"python3 clerk.py sign-in '{PASSWORD}'")

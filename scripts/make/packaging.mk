@@ -57,6 +57,7 @@ check-deploy: setup-test setup-source manual ## run the playbooks on containers 
 	$(PACKAGE) --fast --this-system $(or $(OLD),$(STANDALONE)/debug) $(CACHE)/deploy/old
 	$(PACKAGE) --fast --this-system --release 2 $(STANDALONE)/debug $(CACHE)/deploy/new
 	python3 -B scripts/deploy/check.py --root $(CACHE)/deploy/root $(CACHE)/deploy/old $(CACHE)/deploy/new
+	python3 -B scripts/deploy/check.py --root $(CACHE)/deploy/root --restore $(CACHE)/deploy/old $(CACHE)/deploy/new
 	$(if $(EARLIER),install -D -m 0644 "$(EARLIER)" $(CACHE)/deploy/released/okno_released.deb)
 	$(if $(EARLIER),python3 -B scripts/deploy/check.py --root $(CACHE)/deploy/root --released $(CACHE)/deploy/released $(CACHE)/deploy/new)
 

@@ -81,7 +81,8 @@ check_node() {
         $doc/prometheus/rules.yml $doc/grafana/overview.json $doc/grafana/channels.json $doc/copyright \
         $doc/examples/signer.toml $doc/examples/smev.toml /usr/share/okno/notices/rules.toml \
         /usr/share/okno/notices/mail-channel.toml /usr/share/okno/notices/sms.toml /usr/share/okno/modules/gmp/module.toml \
-        /usr/share/okno/ansible/install.yml /usr/share/okno/manual/en/search.html /usr/share/okno/manual/ru/clerk/index.html
+        /usr/share/okno/ansible/install.yml /usr/share/okno/ansible/vars/restore.yml \
+        /usr/share/okno/manual/en/search.html /usr/share/okno/manual/ru/clerk/index.html
     grep -q '"name": "rocksdb"' "$root/usr/share/okno/sbom.cdx.json" || fail "the SBOM does not list RocksDB"
     [ -L "$root/etc/systemd/system/multi-user.target.wants/okno.service" ] || fail "the unit is not enabled"
     python3 "$scripts/manuals.py" check "$root$doc" || fail "the manuals have dead links"

@@ -4,10 +4,18 @@
   ansible.builtin.import_playbook: rendered.yml
 
 - name: Check the hosts
-  hosts: okno_nodes:okno_standby:okno_balancers:okno_offices
+  hosts: "{{ needed_hosts | default('okno_nodes:okno_standby:okno_balancers:okno_offices') }}"
   gather_facts: false
   any_errors_fatal: true
+  vars_files: [../vars/restore.yml]
   tasks:
+    - name: Refuse to start nodes that a restore has stopped
+      run_once: true
+      when: not restoring | default(false)
+      ansible.builtin.assert:
+        quiet: true
+        that: stage not in ['planned', 'restored']
+        fail_msg: A restore is unfinished. Run restore.yml again with the arguments in {{ record_file }}. Nothing was changed.
     - name: Connect
       ansible.builtin.ping:
       ignore_unreachable: true

@@ -14,8 +14,8 @@
         - ansible_play_hosts | map('extract', hostvars, 'host') | rejectattr('is_active') | list | length > 0
       ansible.builtin.command:
         argv: "{{ okno_ctl + ['backup', 'now'] }}"
-      register: backup
-      until: "'BACKUP_BUSY' not in backup.stderr"
+      register: taken
+      until: "'BACKUP_BUSY' not in taken.stderr"
       retries: "{{ (patience | default(180) | int / 3) | round(0, 'ceil') | int }}"
       delay: 3
       changed_when: true

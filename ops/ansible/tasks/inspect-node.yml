@@ -51,11 +51,11 @@
     quiet: true
     that: not serves
     fail_msg: >-
-      The standby was promoted. In the topology, list its nodes under `nodes`, add id = "{{ okno_cluster }}", and render.
-      Nothing was changed.
+      The standby was promoted. In the topology, list its nodes under `nodes`, set id = "{{ okno_cluster }}", delete any
+      `founders`, and render. Nothing was changed.
 
 - name: Check a node of the working site
-  when: "'okno_nodes' in group_names"
+  when: "'okno_nodes' in group_names and not restoring | default(false)"
   vars:
     peers: "{{ groups['okno_nodes'] | map('extract', hostvars) | selectattr('host', 'defined') | map(attribute='host') | list }}"
     recorded: "{{ lookup('ansible.builtin.file', records ~ '/founders') if (records ~ '/founders') is file else '' }}"
@@ -79,7 +79,7 @@
         fail_msg: >-
           Node {{ okno_id }} has no data on {{ ansible_host }}, and a node id cannot outlive its data. If its volume is not
           mounted, mount it. Otherwise give the node a new id in the topology, render, and run replace.yml. If all nodes
-          are lost, restore a backup. Nothing was changed.
+          are lost, run restore.yml. Nothing was changed.
     - name: Require the first members for a new node
       when: not host.has_data
       ansible.builtin.assert:

@@ -1,19 +1,7 @@
 # Brings one node to the rendered state, and starts or restarts it if necessary. `gate` guards the restart.
 ---
-- name: Create the service's account
-  # Files on a shared backup folder need one owner on all hosts.
-  when: not host.has_user
-  block:
-    - name: Create the group okno
-      ansible.builtin.group: {name: okno, gid: 64001, system: true}
-    - name: Create the user okno
-      ansible.builtin.user:
-        {name: okno, uid: 64001, group: okno, system: true, home: /var/lib/okno, create_home: false, shell: /bin/false}
-
-- name: Install the package
-  ansible.builtin.include_tasks: package.yml
-  vars: {unit: okno}
-  when: upgrade | default(false) or not host.installed
+- name: Install the programs
+  ansible.builtin.import_tasks: programs.yml
 
 - name: Set up the signer
   ansible.builtin.include_tasks: signer.yml
