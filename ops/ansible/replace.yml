@@ -39,6 +39,8 @@
     - name: Render the new revocation lists
       ansible.builtin.import_tasks: tasks/render.yml
       vars: {action_word: renew}
+    - name: Read the inventory again
+      ansible.builtin.meta: refresh_inventory
 
 - name: Tell all hosts
   ansible.builtin.import_playbook: install.yml

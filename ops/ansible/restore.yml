@@ -21,6 +21,8 @@
       ansible.builtin.include_tasks: tasks/render.yml
       vars: {action_word: render}
       when: stage == 'restored'
+    - name: Read the inventory again
+      ansible.builtin.meta: refresh_inventory
 
 - name: Check the hosts
   ansible.builtin.import_playbook: plays/preflight.yml

@@ -134,3 +134,5 @@
         - name: Record the switch
           ansible.builtin.include_tasks: ../tasks/record-restore.yml
           vars: {content: "{{ record | combine({'stage': 'switched'}) }}"}
+    - name: Read the inventory again
+      ansible.builtin.meta: refresh_inventory

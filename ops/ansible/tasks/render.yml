@@ -1,4 +1,4 @@
-# Runs `oknoctl deploy` with `action_word`, which is render or renew, and reads the new inventory.
+# Runs `oknoctl deploy` with `action_word`, which is render or renew. The caller must refresh the inventory.
 ---
 - name: Render the topology
   delegate_to: localhost
@@ -7,5 +7,3 @@
     argv: ["{{ okno_ctl[0] }}", deploy, "{{ action_word }}", --topology, "{{ okno_topology }}", --dir, "{{ okno_dir }}", -o, json]
   register: rendered
   changed_when: rendered.rc == 0 and (rendered.stdout | from_json).changed | length > 0
-- name: Read the inventory again
-  ansible.builtin.meta: refresh_inventory
