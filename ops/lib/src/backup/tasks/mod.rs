@@ -203,6 +203,8 @@ pub struct BackupTasks<N> {
     continues: Option<u64>,
     begun: Instant,
     state: Mutex<State>,
+    /// Held during a backup. A slow one may lose the lease, but its checkpoint is still in the node's directory then.
+    taking: Mutex<()>,
     stop: AtomicBool,
     wake: (Mutex<()>, Condvar),
 }
@@ -245,6 +247,7 @@ impl<N: Node> BackupTasks<N> {
             continues,
             begun: Instant::now(),
             state: Mutex::new(state),
+            taking: Mutex::default(),
             stop: AtomicBool::new(false),
             wake: Default::default(),
         }))

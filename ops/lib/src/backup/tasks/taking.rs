@@ -12,7 +12,10 @@ use crate::backup::{
     target::{Folder, Target, Work, WorkLock},
     throttle,
 };
-use std::time::{Duration, Instant};
+use std::{
+    sync::TryLockError,
+    time::{Duration, Instant},
+};
 
 /// The interval at which a node checks whether a backup is due.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -31,9 +34,20 @@ impl<N: Node> BackupTasks<N> {
     pub fn run_backups(&self) {
         throttle::lower_priority();
         self.state().backups_began_at = Some(self.node.applied());
+        let mut had_leader = false;
         while self.pause(Task::Backups, CHECK_INTERVAL.min(self.settings.every / 4)) {
-            self.check();
+            // A new cluster raises its level right after its first election. A backup from before that would need a second one.
+            let has_leader = self.node.member_view().leader.is_some();
+            if had_leader || !has_leader || self.has_current_writers() {
+                self.check();
+            }
+            had_leader = has_leader;
         }
+    }
+
+    /// Returns true if the cluster's feature level is known to keep earlier programs away.
+    fn has_current_writers(&self) -> bool {
+        self.node.view().level().is_ok_and(|level| Writers::at_level(level) == Writers::Current)
     }
 
     /// Runs one check: reads the target's state, updates the alarms, and takes a backup if one is due on this
@@ -121,7 +135,7 @@ impl<N: Node> BackupTasks<N> {
 
     fn is_due(&self) -> bool {
         let Some(rank) = rank(&self.node.member_view()) else { return false };
-        let writers = self.node.view().level().map(Writers::at_level);
+        let has_current_writers = self.has_current_writers();
         let (applied, state) = (self.node.applied(), self.state());
         if state.tried.is_some_and(|tried| self.since(tried) < RETRY_AFTER.min(self.settings.every)) {
             return false;
@@ -137,12 +151,7 @@ impl<N: Node> BackupTasks<N> {
             }
             Some(_) if state.gap.is_some() || !state.surveyed.due.is_empty() => true,
             // New scans are archived without a lock only after a backup that keeps earlier programs away.
-            Some(newest)
-                if writers.is_ok_and(|now| now == Writers::Current)
-                    && Writers::beside(Some(newest)) == Writers::Earlier =>
-            {
-                true
-            }
+            Some(newest) if has_current_writers && Writers::beside(Some(newest)) == Writers::Earlier => true,
             Some(newest) => self.age(newest) >= self.settings.every + delay,
         }
     }
@@ -168,6 +177,12 @@ impl<N: Node> BackupTasks<N> {
         unless_newer: Option<&str>,
         observer: &dyn Observer,
     ) -> Result<Option<Manifest>, BackupError> {
+        let _taking = match self.taking.try_lock() {
+            Err(TryLockError::WouldBlock) => {
+                return Err(BackupError::Busy { holder: "this node is taking a backup".to_owned() });
+            }
+            held => held,
+        };
         let observer = &self.watched(Task::Backups, observer);
         if !self.compare_history(folder)? {
             return Err(self.unconfirmed());

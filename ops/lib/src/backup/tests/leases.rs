@@ -120,3 +120,18 @@ fn below_level_12_a_backup_heeds_the_lock_of_earlier_programs_and_names_one_that
         (4, String::new())
     );
 }
+
+#[test]
+fn a_node_whose_backup_is_slow_begins_no_second_one() {
+    struct AsksAgain<'a>(&'a crate::backup::tasks::BackupTasks<Lone>);
+    impl Observer for AsksAgain<'_> {
+        fn step(&self, step: &'static str) -> Result<(), BackupError> {
+            assert!(step != "digest" || matches!(self.0.create(&NoObserver), Err(BackupError::Busy { .. })));
+            Ok(())
+        }
+    }
+    let host = Lone::new(Fixture::at_level(false, 12));
+    let tasks = host.start(host.settings());
+    let backup = tasks.create(&AsksAgain(&tasks)).unwrap();
+    host.fixture().verify(&backup.id).expect("whole");
+}
