@@ -6,7 +6,7 @@ use super::{
     crypt::PLAIN,
     format_time,
     inventory::Inventory,
-    manifest::Manifest,
+    manifest::{FORMAT_WITH_APPENDS, Manifest},
     planted::{self, Planted},
     rehearsal::Receipt,
     retention::BackupState,
@@ -27,8 +27,12 @@ const REHEARSAL_AGE_MAX_MS: i64 = 15 * DAY_MS;
 const PULL_AGE_MAX_MS: i64 = DAY_MS;
 /// How far in the future a backup's date may lie, because clocks differ.
 pub(super) const FUTURE_MAX_MS: i64 = 60_000;
-/// How far the archive of scans may be behind that of the log. It allows for a node that has to fetch a file first.
+/// How far the archive of scans may be behind that of the log before the nodes take a backup, and (`SCANS_LAG_VOUCHED_MS`)
+/// before a command no longer vouches for it. A node may have to fetch a file first, or to work off many.
 const SCANS_LAG_MAX_MS: i64 = 600_000;
+const SCANS_LAG_VOUCHED_MS: i64 = 30_000;
+/// The longest time between two log entries of a running cluster.
+const ENTRY_EVERY_MS: i64 = 60_000;
 /// The name of the recipient set of an encrypted segment that has no sidecar and follows an unencrypted backup.
 const UNKNOWN: &str = "unknown";
 
@@ -228,7 +232,8 @@ impl Inventory {
             Some(found) if found.unrecorded == 0 => "scans listed".to_owned(),
             Some(found) => format!("scans listed, {} without a checksum", found.unrecorded),
         };
-        format!("{checked}; {restored}; {scans}")
+        let end = self.scans_lag_ms().map(|_| format!(", and archived up to entry {}", self.files_to));
+        format!("{checked}; {restored}; {scans}{}", end.unwrap_or_default())
     }
 
     /// Says why a default restore would fail, stop short of `archived` and of what the target knows, or lack scans.
@@ -236,16 +241,24 @@ impl Inventory {
         self.loss_of_entries(archived).or_else(|| self.loss_of_scans())
     }
 
-    pub fn loss_of_scans(&self) -> Option<String> {
-        let lag = || {
-            let (newest, _) = self.readable().next_back()?;
-            let segments = &self.archives.get(&newest.generation)?.segments;
-            let lacking = segments.iter().find(|one| one.name.to > self.files_to.max(newest.index))?;
-            let lag_ms = segments.last()?.sidecar.as_ref()?.last_ms - lacking.sidecar.as_ref()?.last_ms;
-            (lag_ms > SCANS_LAG_MAX_MS)
-                .then(|| format!("the scans after entry {} are not archived", self.files_to))
-        };
-        self.scans_lost.clone().or_else(|| self.scans.as_ref()?.loss()).or_else(lag)
+    fn loss_of_scans(&self) -> Option<String> {
+        let limit_ms = if self.scans.is_some() { SCANS_LAG_VOUCHED_MS } else { SCANS_LAG_MAX_MS };
+        let lag = self.scans_lag_ms().filter(|lag_ms| *lag_ms > limit_ms);
+        let lag = lag.map(|_| format!("the scans after entry {} are not archived", self.files_to));
+        self.scans_lost.clone().or_else(|| self.scans.as_ref()?.loss()).or(lag)
+    }
+
+    /// Returns the least time by which the archive of scans ends before that of the log, or `None` if it does not.
+    fn scans_lag_ms(&self) -> Option<i64> {
+        let (newest, _) = self.readable().next_back()?;
+        let segments = &self.archives.get(&newest.generation)?.segments;
+        let lacking = segments.iter().find(|one| one.name.to > self.files_to)?;
+        // Without the key, only the times at the ends of backups and segments are known.
+        let ends = segments.iter().filter_map(|one| Some((one.name.to, one.sidecar.as_ref()?.last_ms)));
+        let covered = ends.chain([(newest.index, newest.time_ms)]).find(|(index, _)| *index == self.files_to);
+        let latest_ms = lacking.sidecar.as_ref()?.last_ms;
+        let first_ms = covered.map_or(latest_ms, |(_, ms)| latest_ms.min(ms + ENTRY_EVERY_MS));
+        Some(segments.last()?.sidecar.as_ref()?.last_ms - first_ms)
     }
 
     /// Says why a default restore would fail or stop short.
@@ -312,6 +325,9 @@ impl Inventory {
         let copies = self.pulled.iter().flat_map(|(file, pulled)| {
             let pull = match &pulled.problem {
                 Some(problem) => Some(format!("the pulled copy has a problem: {problem}")),
+                None if newest.is_some_and(|one| one.format > pulled.format.unwrap_or(FORMAT_WITH_APPENDS)) => {
+                    Some("the copy lacks the newest backups and scans, because its program is too old to read them".to_owned())
+                }
                 None => (age(pulled.at_ms) > PULL_AGE_MAX_MS)
                     .then(|| format!("no copy was pulled since {}", format_time(pulled.at_ms))),
             };

@@ -9,11 +9,11 @@
 use super::{
     BackupError, Observer, archive,
     crypt::Identities,
+    inventory::Archive,
     ledger::{self, PENDING, WITHDRAWALS},
     lineage::{self, Lineage},
     manifest,
     planted::{self, Planted},
-    restore::Until,
     route::Route,
     target::{Folder, remove, rename_durably},
     verify::{DbSnapshot, assemble, low_memory_options},
@@ -32,6 +32,8 @@ use uuid::Uuid;
 pub const LIST: &str = "dropped.csv";
 /// The scratch databases in the work directory: the replayed checkpoint, and a later backup.
 const SCRATCH: [&str; 2] = ["replayed", "newest"];
+/// The number of backups from which a later cluster is rebuilt in turn, while they are damaged. Each may take hours.
+const BACKUPS_TRIED: usize = 3;
 
 /// The restored state, and the latest state of one cluster.
 pub struct Histories {
@@ -100,8 +102,14 @@ pub(super) fn review(
         erased = reviewer.compare(&own.folder, rebuilt, end)?;
     }
     for cluster in &later {
-        let rebuilt =
-            Route::choose(&cluster.folder, None, Until::End).and_then(|route| reviewer.rebuild(&route));
+        if cluster.folder.backup_ids()?.is_empty() && !lineage::has_segments(&cluster.folder)? {
+            let cluster = cluster.folder.cluster;
+            reviewer
+                .review
+                .unread(format!("cluster {cluster} has run, and has neither a backup nor an archive"));
+            continue;
+        }
+        let rebuilt = reviewer.rebuild_later(&cluster.folder);
         reviewer.compare(&cluster.folder, rebuilt, end_of(&cluster.folder, cluster.generation)?)?;
     }
     let withdrawals = review.finish(&mut list)?;
@@ -114,11 +122,15 @@ pub(super) fn review(
 
 /// Returns the last entry that a cluster is known to have stored, even if it can no longer be read.
 fn end_of(folder: &Folder, generation: u64) -> Result<u64, BackupError> {
-    let archived = archive::last_segment(folder, generation, 0)?.map_or(0, |name| name.to);
-    let listed = super::sidecar::Sidecars::list(folder, generation)?.end();
+    let archived = match Archive::end_of(folder, generation) {
+        Err(BackupError::Damaged { .. }) => {
+            archive::last_segment(folder, generation, 0)?.map_or(0, |name| name.to)
+        }
+        archived => archived?,
+    };
     let backups = manifest::list(folder)?.into_iter();
     let backups = backups.filter(|(_, read)| read.as_ref().map_or(true, |one| one.generation == generation));
-    Ok(backups.map(|(id, _)| manifest::Manifest::order(&id).0).fold(archived.max(listed), u64::max))
+    Ok(backups.map(|(id, _)| manifest::Manifest::order(&id).0).fold(archived, u64::max))
 }
 
 impl Reviewer<'_> {
@@ -139,6 +151,21 @@ impl Reviewer<'_> {
             }
         }
         Ok(rebuilt)
+    }
+
+    /// Rebuilds a later cluster from the newest backup that can be read, which may be a predecessor's.
+    fn rebuild_later(&self, folder: &Folder) -> Result<Rebuilt, BackupError> {
+        let (mut before, mut fault) = (u64::MAX, None);
+        for _ in 0..BACKUPS_TRIED {
+            let Some(route) = Route::older(folder, before)? else { break };
+            match self.rebuild(&route) {
+                Err(error @ BackupError::Damaged { .. }) => {
+                    (before, fault) = (route.backup.index, fault.or(Some(error)))
+                }
+                rebuilt => return rebuilt,
+            }
+        }
+        Err(fault.unwrap_or_else(|| BackupError::Refused("no readable backup leads to it".to_owned())))
     }
 
     fn rebuild(&self, route: &Route) -> Result<Rebuilt, BackupError> {

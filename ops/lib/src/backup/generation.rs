@@ -79,6 +79,12 @@ pub fn next(from: &Folder, restored: u64) -> Result<Claimed, BackupError> {
     Ok(Claimed { generation: (highest / STEP + 1) * STEP, unrecorded: true })
 }
 
+/// Returns the generation that the cluster of this folder has claimed.
+pub(super) fn claimed(folder: &Folder) -> Result<Option<u64>, BackupError> {
+    let claim = Target::of(folder).root().join(CLAIMS).join(folder.cluster.to_string());
+    Ok(read(folder.medium(), &claim)?.map(|(generation, _)| generation))
+}
+
 /// Returns the paths of the claims on a target.
 pub(super) fn files(target: &Target) -> Result<Vec<PathBuf>, BackupError> {
     let claims = target.root().join(CLAIMS);

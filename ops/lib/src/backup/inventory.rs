@@ -19,9 +19,12 @@ use super::{
     retention::{self, BackupState, Policy},
     scrub::{Damage, ScrubRecord},
     sidecar::{Sidecar, Sidecars},
-    target::Folder,
+    target::{Folder, Target},
 };
 use std::collections::BTreeMap;
+
+/// The number of clusters in a row without a backup through which an inventory looks for one.
+const PREDECESSORS_MAX: usize = 16;
 
 /// A backup's id with its manifest and state, or with the error from reading it.
 pub type Backup = (String, Result<(Manifest, BackupState), BackupError>);
@@ -79,10 +82,11 @@ pub(super) fn backups(folder: &Folder, listed: Vec<Listed>, damage: &Damage) -> 
     listed.into_iter().map(|(id, manifest)| (id, manifest.map(with_state))).collect()
 }
 
-/// Returns the index that the archive had reached if all of it is gone, or else 0. The file archive never passes it.
-fn vanished_end(folder: &Folder) -> Result<u64, BackupError> {
-    let reached = Mark::Lists.read(folder).and_then(|listed| Ok(listed.max(Mark::Indexes.read(folder)?)));
-    if archive::generations(folder)?.is_empty() { reached } else { Ok(0) }
+/// Returns an index that the newest archive had reached, by the marks of the archive of scans, which never pass it.
+fn witnessed_end(folder: &Folder) -> Result<u64, BackupError> {
+    let (listed, indexed) = (Mark::Lists.read(folder)?, Mark::Indexes.read(folder)?);
+    // In early releases, the older mark could pass the log, so it counts only if the whole archive is gone.
+    Ok(if archive::generations(folder)?.is_empty() { listed.max(indexed) } else { listed })
 }
 
 /// Adds a file's error to `errors`, so that the rest of the folder is still surveyed.
@@ -99,11 +103,11 @@ fn noting<T: Default>(read: Result<T, BackupError>, errors: &mut Vec<String>) ->
 impl Archive {
     /// Returns [`Archive::end`] alone.
     pub(super) fn end_of(folder: &Folder, generation: u64) -> Result<u64, BackupError> {
-        let known = Sidecars::list(folder, generation)?.end().max(vanished_end(folder)?);
+        let known = Sidecars::list(folder, generation)?.end().max(witnessed_end(folder)?);
         Ok(archive::last_segment(folder, generation, 0)?.map_or(0, |last| last.to).max(known))
     }
 
-    fn read(folder: &Folder, generation: u64, damage: &Damage, vanished: u64) -> Result<Self, BackupError> {
+    fn read(folder: &Folder, generation: u64, damage: &Damage, witnessed: u64) -> Result<Self, BackupError> {
         // The sidecars are listed first, so each of their segments has been written by the second listing.
         let (sidecars, directory) = (Sidecars::list(folder, generation)?, folder.archive(generation));
         let sizes = folder.medium().sizes(&directory)?;
@@ -117,7 +121,7 @@ impl Archive {
                 size == 0 || sidecar.is_none() && !written.is_empty() || damage.has(folder, &path);
             Segment { name, sidecar, is_damaged: is_damaged && !planted::is(Planted::SegmentIsUnchecked) }
         };
-        let end = names.last().map_or(0, |last| last.to).max(sidecars.end()).max(vanished);
+        let end = names.last().map_or(0, |last| last.to).max(sidecars.end()).max(witnessed);
         Ok(Self { segments: names.into_iter().map(segment).collect(), end })
     }
 }
@@ -129,10 +133,57 @@ impl Inventory {
         if found.loss(0).is_some() { Self::read(folder) } else { Ok(found) }
     }
 
-    /// Like [`Self::of`], and also lists every scan. That takes minutes for millions of them.
+    /// Like [`Self::of`], and also lists every scan. That takes minutes for millions of them. A restored cluster
+    /// without a backup is shown with those of its predecessor, as a restore would use them.
     pub fn listed(folder: &Folder, observer: &dyn Observer) -> Result<Self, BackupError> {
+        Self::listed_within(folder, observer, PREDECESSORS_MAX)
+    }
+
+    fn listed_within(
+        folder: &Folder,
+        observer: &dyn Observer,
+        predecessors: usize,
+    ) -> Result<Self, BackupError> {
         let scans = scans::check(folder, Check::LISTING, &mut Progress::new(observer, 0, Phase::Blobs))?;
-        Ok(Self { scans: Some(scans), ..Self::of(folder)? })
+        let mut found = Self { scans: Some(scans), ..Self::of(folder)? };
+        if found.continues
+            && predecessors > 0
+            && let Some(lineage) = folder.record::<Lineage>()?
+        {
+            let earlier = Self::listed_within(
+                &Target::of(folder).folder(lineage.replaces),
+                observer,
+                predecessors - 1,
+            )?;
+            found.inherit(folder, earlier, lineage)?;
+        }
+        Ok(found)
+    }
+
+    /// Makes the predecessor's backups this folder's, with its archive up to the entry where they part and then this one's.
+    fn inherit(&mut self, folder: &Folder, mut earlier: Self, lineage: Lineage) -> Result<(), BackupError> {
+        let after = lineage.after;
+        earlier.backups.retain(|(id, _)| Manifest::order(id).0 <= after);
+        let Some(generation) = earlier.readable().next_back().map(|(newest, _)| newest.generation) else {
+            return Ok(());
+        };
+        let damage = Damage::found_by(folder, self.scrubbed.as_ref())?;
+        let own =
+            Archive::read(folder, super::lineage::generation_of(folder)?, &damage, witnessed_end(folder)?)?;
+        let mut segments = earlier.archives.remove(&generation).unwrap_or_default().segments;
+        segments.retain(|one| one.name.from <= after);
+        if let Some(last) = segments.last_mut().filter(|last| last.name.to > after) {
+            let next = own.segments.first().and_then(|first| first.sidecar.as_ref());
+            (last.name.to, last.name.chain) =
+                (after, next.map(|next| next.chain_before.clone()).unwrap_or_default());
+        }
+        segments.extend(own.segments);
+        self.archives.insert(generation, Archive { segments, end: own.end.max(after) });
+        self.files_to = scans::coverage(folder, after)?.0;
+        self.scans_lost = earlier.scans_lost.or(earlier.scans.and_then(|scans| scans.loss()));
+        self.obstacle = self.obstacle.take().or(earlier.obstacle);
+        self.backups = earlier.backups;
+        Ok(())
     }
 
     fn read(folder: &Folder) -> Result<Self, BackupError> {
@@ -140,10 +191,10 @@ impl Inventory {
         let (listed, scrubbed) = (manifest::list(folder)?, noting(folder.record(), &mut of_scrub)?);
         let damage = Damage::found_by(folder, scrubbed.as_ref())?;
         let (backups, mut archives) = (backups(folder, listed, &damage), BTreeMap::new());
-        let vanished = noting(vanished_end(folder), &mut obstacles)?;
+        let witnessed = noting(witnessed_end(folder), &mut obstacles)?;
         for (manifest, _) in backups.iter().filter_map(|(_, read)| read.as_ref().ok()) {
             if let std::collections::btree_map::Entry::Vacant(place) = archives.entry(manifest.generation) {
-                place.insert(Archive::read(folder, manifest.generation, &damage, vanished)?);
+                place.insert(Archive::read(folder, manifest.generation, &damage, witnessed)?);
             }
         }
         noting(generation::highest_claim(folder), &mut obstacles)?;

@@ -9,11 +9,11 @@
 //! Each file counts by being there, so damage changes no verdict. Earlier releases ignore both, and write neither.
 
 use super::{
-    BackupError, archive,
+    BackupError, archive, generation,
     manifest::{self, Manifest},
     medium::Medium,
-    restore::Until,
     route::Route,
+    sidecar,
     target::{Folder, Record, Target},
 };
 use serde::{Deserialize, Serialize};
@@ -21,6 +21,9 @@ use std::path::Path;
 use uuid::Uuid;
 
 const REHEARSAL: &str = "rehearsal";
+/// The name of a folder among the backups that holds no backup. Earlier releases take it for a renamed or unreadable one, and
+/// then delete no segment and no file.
+pub(super) const GUARD: &str = "continued";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lineage {
@@ -74,13 +77,36 @@ pub(super) fn publish(data: &Path, folder: &Folder) -> Result<(), BackupError> {
     if is_rehearsal(data)? && !folder.is_rehearsal()? {
         mark_rehearsal(folder.medium(), folder.path())?;
     }
-    match Lineage::open(data, folder.cluster)? {
-        Some(own) if !folder.record().is_ok_and(|found| found == Some(own)) => {
-            folder.medium().make_folder(folder.path())?;
-            folder.put_record(&own)
-        }
-        _ => Ok(()),
+    let Some(own) = Lineage::open(data, folder.cluster)? else { return Ok(()) };
+    if !folder.record().is_ok_and(|found| found == Some(own)) {
+        folder.medium().make_folder(folder.path())?;
+        folder.put_record(&own)?;
     }
+    guard_continuation(folder)
+}
+
+/// Keeps earlier releases from pruning the archives that a restored cluster needs until its first backup: its own, and its
+/// predecessor's. After that backup, it removes the guards.
+pub(super) fn guard_continuation(folder: &Folder) -> Result<(), BackupError> {
+    let Some(own) = folder.record::<Lineage>().unwrap_or_default() else { return Ok(()) };
+    let (medium, is_needed) = (folder.medium(), folder.backup_ids()?.is_empty());
+    let predecessor = Target::of(folder).folder(own.replaces);
+    let guard_of = |folder: &Folder| folder.backups().join(GUARD);
+    if medium.stat(&guard_of(folder).join(manifest::FILE))?.is_some() == is_needed {
+        return Ok(());
+    }
+    let has_predecessor = !medium.names(predecessor.path())?.is_empty();
+    for guard in has_predecessor.then(|| guard_of(&predecessor)).into_iter().chain([guard_of(folder)]) {
+        if is_needed {
+            medium.create(
+                &guard.join(manifest::FILE),
+                b"A restored cluster without a backup needs this archive.\n",
+            )?;
+        } else {
+            medium.remove(&[guard.join(manifest::FILE), guard])?;
+        }
+    }
+    Ok(())
 }
 
 impl Folder {
@@ -129,13 +155,39 @@ pub fn successors(from: &Folder, genesis: &str, generation: u64) -> Result<Vec<S
     Ok(found)
 }
 
-/// Returns the latest generation of which a folder has a backup or an archive, or 0.
+/// Returns the latest generation of which a folder has any trace, or 0.
 pub(super) fn generation_of(folder: &Folder) -> Result<u64, BackupError> {
     let backups = manifest::readable(folder)?.into_iter().map(|one| one.generation);
-    Ok(backups.chain(archive::generations(folder)?).max().unwrap_or(0))
+    let archives = archive::generations(folder)?.into_iter().chain(sidecar::generations(folder)?);
+    // A claim that cannot be read is named by the survey, and stops a restore.
+    let claimed = generation::claimed(folder).unwrap_or_default();
+    Ok(backups.chain(archives).chain(claimed).max().unwrap_or(0))
 }
 
-/// A cluster of the same family that has stored work of a later generation.
+pub(super) fn has_segments(folder: &Folder) -> Result<bool, BackupError> {
+    let Some(generation) = archive::generations(folder)?.pop() else { return Ok(false) };
+    Ok(archive::last_segment(folder, generation, 0)?.is_some())
+}
+
+/// Returns true for a restored cluster that has archived work, and after which no other has stored any.
+pub(super) fn is_last_continuation(folder: &Folder) -> Result<bool, BackupError> {
+    if !has_segments(folder)? {
+        return Ok(false);
+    }
+    let Some(route) = Route::older(folder, u64::MAX)? else { return Ok(false) };
+    Ok(last_with_work(folder, &route.backup.genesis, generation_of(folder)?)?.is_none())
+}
+
+fn last_with_work(from: &Folder, genesis: &str, generation: u64) -> Result<Option<Folder>, BackupError> {
+    for Later { folder, .. } in later(from, genesis, generation)?.into_iter().rev() {
+        if !folder.backup_ids()?.is_empty() || has_segments(&folder)? {
+            return Ok(Some(folder));
+        }
+    }
+    Ok(None)
+}
+
+/// A cluster of the same family in a later generation.
 pub struct Later {
     pub folder: Folder,
     pub generation: u64,
@@ -147,12 +199,12 @@ pub fn later(from: &Folder, genesis: &str, generation: u64) -> Result<Vec<Later>
     let (target, mut found) = (Target::of(from), Vec::new());
     for cluster in target.clusters()?.into_iter().filter(|cluster| *cluster != from.cluster) {
         let folder = target.folder(cluster);
-        let own = generation_of(&folder)?;
+        // A recovered cluster has no claim, so its record may be all that is left of it.
+        let record = folder.record::<Lineage>().unwrap_or_default();
+        let own = generation_of(&folder)?.max(record.map_or(0, |record| record.replaces_generation + 1));
         let is_unknown = own == 0 && !folder.backup_ids()?.is_empty();
-        let is_foreign = match Route::choose(&folder, None, Until::End) {
-            Err(error) if error.is_of_bucket() => return Err(error),
-            route => route.is_ok_and(|route| route.backup.genesis != genesis),
-        };
+        let is_foreign =
+            Route::older(&folder, u64::MAX)?.is_some_and(|route| route.backup.genesis != genesis);
         if (own > generation || is_unknown) && !is_foreign && !folder.is_rehearsal()? {
             found.push(Later { folder, generation: own });
         }
@@ -163,8 +215,6 @@ pub fn later(from: &Folder, genesis: &str, generation: u64) -> Result<Vec<Later>
 
 /// Returns the newest cluster if it has only an archive so far, so that a restore of it needs this folder's backups.
 pub(super) fn dependent(from: &Folder, newest: &Manifest) -> Result<Option<Uuid>, BackupError> {
-    let Some(Later { folder, .. }) = later(from, &newest.genesis, newest.generation)?.pop() else {
-        return Ok(None);
-    };
+    let Some(folder) = last_with_work(from, &newest.genesis, newest.generation)? else { return Ok(None) };
     Ok(folder.backup_ids()?.is_empty().then_some(folder.cluster))
 }

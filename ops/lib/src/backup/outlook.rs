@@ -4,7 +4,9 @@
 use super::{
     BackupError, Observer, Phase,
     archive::Archived,
-    format_time, ledger, lineage,
+    format_time,
+    inventory::Inventory,
+    ledger, lineage,
     manifest::Manifest,
     objects::{Progress, StoredForms, fetch},
     restore::{self, Plan, Until},
@@ -90,6 +92,12 @@ pub fn outlook(plan: &Plan<'_>, observer: &dyn Observer) -> Result<Outlook, Back
     let later = lineage::later(&own.folder, &backup.genesis, own.generation)?;
     let keys = plan.identities.recipients();
     for cluster in &later {
+        if let Some(loss) = Inventory::of(&cluster.folder)?.loss_of_entries(0) {
+            warnings.push(format!(
+                "the work of the later cluster {} may not be listed whole: {loss}",
+                cluster.folder.cluster
+            ));
+        }
         let newest = cluster.folder.newest()?;
         if newest.is_some_and(|one| one.encrypted() && !one.recipients.iter().any(|key| keys.contains(key))) {
             let cluster = cluster.folder.cluster;

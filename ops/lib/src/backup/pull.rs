@@ -48,6 +48,9 @@ pub struct Pulled {
     /// The copy's host and directory, and its last rehearsal. Earlier releases give neither.
     pub copy: Option<String>,
     pub rehearsed: Option<Receipt>,
+    /// The newest format of backups that the pulling program reads. Releases up to 0.4.0 give none, and skip newer backups
+    /// without a word.
+    pub format: Option<u32>,
 }
 
 impl Pulled {
@@ -239,6 +242,7 @@ impl Puller<'_> {
                 problem: problem.clone(),
                 copy: copy.clone(),
                 rehearsed,
+                format: Some(manifest::FORMAT),
             };
             source.medium().write_json(&source.path().join(format!("pulled-{id:.12}.json")), &pulled)?;
             source.put_record(&pulled)?;
@@ -427,6 +431,7 @@ impl Puller<'_> {
             }
         }
         coverage.write(copy, archived)?;
+        lineage::guard_continuation(copy)?;
         // A new backup may have brought other forms, and the manifests that name the damaged files.
         let found = if has_arrived { Inventory::of(copy)? } else { found };
         self.heal(source, copy, &found)?;

@@ -229,11 +229,15 @@ pub fn run_as(
 /// Adds to the damage in a backup which older one can take its place.
 pub(super) fn with_advice(route: &Route, error: BackupError) -> BackupError {
     let BackupError::Damaged { place, detail } = error else { return error };
-    let advice = Inventory::of(route.source()).ok().and_then(|found| {
+    let last = &route.stretch_of(u64::MAX).folder;
+    let own = Inventory::of(last).ok().and_then(|found| {
         let older = found.usable().rfind(|one| one.index < route.backup.index)?;
-        let is_crossing = route.stretch_of(u64::MAX).folder.cluster != older.cluster;
-        let reach = if is_crossing { String::new() } else { format!(" up to {}", found.reach(older)) };
-        Some(format!("; --backup {} should restore{reach}", older.id))
+        Some(format!("; --backup {} should restore up to {}", older.id, found.reach(older)))
+    });
+    let advice = own.or_else(|| {
+        let older = Route::older(last, route.backup.index).ok()??.backup;
+        (older.cluster != last.cluster)
+            .then(|| format!("; try --backup {}, which is a predecessor's", older.id))
     });
     BackupError::damaged(place, detail + &advice.unwrap_or_default())
 }

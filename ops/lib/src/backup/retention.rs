@@ -4,8 +4,7 @@
 //! newest backup overall is always retained, as is everything that a retained backup needs.
 
 use super::{
-    BackupError, Observer, Phase, archive, files, inventory,
-    lineage::{self, Lineage},
+    BackupError, Observer, Phase, archive, files, inventory, lineage,
     manifest::{self, FileEntry, Manifest},
     objects::{self, StoredForms},
     planted::{self, Planted},
@@ -227,8 +226,8 @@ pub(super) fn prune_by(
     };
     let needed_by = match found.readable().next_back() {
         Some((newest, _)) => lineage::dependent(folder, newest)?,
-        // This cluster's archive continues a predecessor's backups.
-        None if found.backups.is_empty() => folder.record::<Lineage>()?.map(|_| folder.cluster),
+        // An archive without any backup may continue a predecessor's, even if the record of that is lost.
+        None if found.backups.is_empty() => lineage::has_segments(folder)?.then_some(folder.cluster),
         None => None,
     };
     if needed_by.is_some() {

@@ -68,28 +68,50 @@ impl Route {
     /// Returns the route from the `named` backup, or else from the newest one that is not later than `until`. It looks among
     /// the predecessors' backups if the folder has none that fits.
     pub fn choose(folder: &Folder, named: Option<&str>, until: Until) -> Result<Self, BackupError> {
+        match (Self::find(folder, |own, parting| fitting_backup(own, named, until, parting))?, named) {
+            (Some(route), _) => Ok(route),
+            (None, Some(id)) => Manifest::load(folder, id).map(|backup| Self::from_backup(folder, backup)),
+            (None, None) => {
+                Err(BackupError::Refused("there is no backup, or none before the moment asked for".into()))
+            }
+        }
+    }
+
+    /// Returns the route from the newest readable backup before the entry `index`. It passes over all that it cannot read.
+    pub(super) fn older(folder: &Folder, index: u64) -> Result<Option<Self>, BackupError> {
+        let newest = |own: &Folder, parting: Option<Lineage>| {
+            let is_shared = |one: &Manifest| {
+                parting.is_none_or(|at| one.index <= at.after && one.generation == at.replaces_generation)
+            };
+            Ok(manifest::readable(own)?.into_iter().rfind(|one| one.index < index && is_shared(one)))
+        };
+        match Self::find(folder, newest) {
+            Err(BackupError::Damaged { .. }) => Ok(None),
+            found => found,
+        }
+    }
+
+    /// Goes back through the lineage until `pick` finds a backup. For a predecessor, it is told where the route leaves that.
+    fn find(
+        folder: &Folder,
+        pick: impl Fn(&Folder, Option<Lineage>) -> Result<Option<Manifest>, BackupError>,
+    ) -> Result<Option<Self>, BackupError> {
         let (mut own, mut later) = (folder.clone(), Vec::<Stretch>::new());
         let mut parting: Option<Lineage> = None;
         loop {
             let through = parting.map_or(u64::MAX, |parting| parting.after);
-            if let Some(backup) = fitting_backup(&own, named, until, parting)? {
+            if let Some(backup) = pick(&own, parting)? {
                 let first = Stretch { folder: own, generation: backup.generation, through };
-                return Ok(Self { backup, stretches: [first].into_iter().chain(later).collect() });
+                return Ok(Some(Self { backup, stretches: [first].into_iter().chain(later).collect() }));
             }
             let is_new = |record: &Lineage| later.iter().all(|one| one.folder.cluster != record.replaces);
-            let Some(record) = own.record::<Lineage>()?.filter(is_new) else { break };
+            let Some(record) = own.record::<Lineage>()?.filter(is_new) else { return Ok(None) };
             let generation =
                 parting.map_or_else(|| lineage::generation_of(&own), |one| Ok(one.replaces_generation))?;
             let predecessor = Target::of(&own).folder(record.replaces);
             later.insert(0, Stretch { folder: own, generation, through });
             // A cluster may part from its predecessor before that one's own beginning.
             (own, parting) = (predecessor, Some(Lineage { after: record.after.min(through), ..record }));
-        }
-        match named {
-            Some(id) => Manifest::load(folder, id).map(|backup| Self::from_backup(folder, backup)),
-            None => {
-                Err(BackupError::Refused("there is no backup, or none before the moment asked for".into()))
-            }
         }
     }
 

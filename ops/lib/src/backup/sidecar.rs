@@ -27,6 +27,12 @@ fn directory(folder: &Folder, generation: u64) -> PathBuf {
     folder.path().join("sidecars").join(generation.to_string())
 }
 
+/// Returns the generations that have sidecars.
+pub(super) fn generations(folder: &Folder) -> Result<Vec<u64>, BackupError> {
+    let names = folder.medium().names(&folder.path().join("sidecars"))?;
+    Ok(names.iter().filter_map(|name| name.parse().ok()).collect())
+}
+
 impl Sidecar {
     fn parse(name: &str) -> Option<Self> {
         let [segment, before, last_ms, recipients, size, sum] = Vec::from_iter(name.split('_'))[..] else {

@@ -196,16 +196,18 @@ impl Target {
         Folder { path: self.root.join(cluster.to_string()), medium: self.medium.clone(), cluster }
     }
 
-    /// Returns the folders of the clusters that have a backup, even an unreadable one, and no successor with one. A
-    /// rehearsal counts only on a target without a real cluster.
+    /// Returns the folders of the clusters that can be restored, and have no successor that can. A backup counts even if it
+    /// is unreadable, and so does the archive of a restored cluster. A rehearsal counts only on a target without a real cluster.
     pub fn latest(&self) -> Result<Vec<Folder>, BackupError> {
         let (mut real, mut rehearsals) = (Vec::new(), Vec::new());
         for folder in self.clusters()?.into_iter().map(|cluster| self.folder(cluster)) {
             let is_latest = match folder.newest()? {
-                Some(own) => !lineage::successors(&folder, &own.genesis, own.generation)?
-                    .iter()
-                    .any(|other| other.has_backup && other.replaces(Some(own.created_ms))),
-                None => !folder.backup_ids()?.is_empty(),
+                Some(own) => {
+                    let successors = lineage::successors(&folder, &own.genesis, own.generation)?;
+                    !successors.iter().any(|other| other.has_backup && other.replaces(Some(own.created_ms)))
+                        && lineage::dependent(&folder, &own)?.is_none()
+                }
+                None => !folder.backup_ids()?.is_empty() || lineage::is_last_continuation(&folder)?,
             };
             let list = if folder.is_rehearsal()? { &mut rehearsals } else { &mut real };
             list.extend(is_latest.then_some(folder));
@@ -220,12 +222,9 @@ impl Target {
             let latest = self.latest().unwrap_or_default();
             let line = |cluster: &Uuid| match self.folder(*cluster).newest() {
                 Ok(Some(newest)) => {
-                    let is_continued =
-                        lineage::dependent(&self.folder(*cluster), &newest).is_ok_and(|by| by.is_some());
                     let Manifest { cluster_name, generation, time, .. } = newest;
                     let mark = match (self.folder(*cluster).is_rehearsal(), &latest[..]) {
                         (Ok(true), _) => ", A REHEARSAL",
-                        _ if is_continued => "",
                         (_, [only]) if only.cluster == *cluster => ", THE LATEST",
                         _ if latest.iter().any(|one| one.cluster == *cluster) => ", not replaced",
                         _ => "",
@@ -336,7 +335,7 @@ impl Folder {
             .medium
             .names(&self.backups())?
             .into_iter()
-            .filter(|name| !Manifest::is_id(name))
+            .filter(|name| !Manifest::is_id(name) && name != lineage::GUARD)
             .find(has_manifest))
     }
 

@@ -18,6 +18,7 @@ use okno_client::v1::{Backup, ListBackupsRequest, ListBackupsResponse, create_ba
 use okno_ops::backup::{
     BackupError, NoObserver,
     crypt::Identities,
+    lineage::Lineage,
     manifest,
     pull::is_copy,
     retention::{BackupState, Policy, prune},
@@ -364,7 +365,15 @@ fn list_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
 /// skipped.
 pub fn newest(folder: &Folder) -> Result<String, Failure> {
     let last = manifest::list(folder)?.pop();
-    last.map(|(id, _)| id).ok_or_else(|| Failure::Broken("there is no backup".to_owned()))
+    let none = match folder.record() {
+        Ok(Some(Lineage { replaces, .. })) => {
+            format!(
+                "there is no backup: this cluster continues those of {replaces}, and `backup rehearse` checks it"
+            )
+        }
+        _ => "there is no backup".to_owned(),
+    };
+    last.map(|(id, _)| id).ok_or(Failure::Broken(none))
 }
 
 pub fn identities(paths: &[PathBuf]) -> Result<Identities, Failure> {

@@ -7,12 +7,13 @@
 //! Invariant: a list covers an entry only if the file that it names is on the target, or is no longer referenced.
 
 use super::{
+    backfill::Backfill,
     copy::Copier,
     lists::{self, Mark, Name, Range},
     partition::{self, FileState, Index, IndexEntry},
     referenced,
 };
-use crate::backup::{BackupError, lock::Writers, medium::Stat};
+use crate::backup::{BackupError, lock::Writers};
 use okno_storage::{files::Id, state::StateView};
 use std::collections::BTreeMap;
 
@@ -21,8 +22,6 @@ const ROWS: usize = 1_024;
 const PAGES_MAX: usize = 256;
 /// The number of files at which a list is closed. Until then, it grows by being written again under a new name.
 const LIST_FILES_MAX: usize = 64;
-/// The maximum number of older missing files copied per turn, so that new files do not wait long.
-const BACKFILL_MAX: usize = 64;
 
 /// What the archive of files builds on.
 #[derive(Debug, Clone, Copy)]
@@ -50,10 +49,7 @@ pub struct FileArchiver {
     open: Option<(Name, Index)>,
     /// The ranges that this writer has put straight into the indexes, beyond their mark.
     indexed: Vec<Range>,
-    /// The next partition to check for wanted and damaged files.
-    partition: u8,
-    /// The size and time of each index when it last lacked nothing. It is read again only after a change.
-    complete: BTreeMap<u8, Stat>,
+    backfill: Backfill,
 }
 
 impl FileArchiver {
@@ -93,7 +89,7 @@ impl FileArchiver {
             mark.raise(folder, reached.min(base.archived))?;
         }
         if matches!(share, Share::All { .. }) {
-            self.backfill(base.writers, copier)?;
+            self.backfill.turn(base, copier)?;
         }
         Ok(reached)
     }
@@ -171,34 +167,6 @@ impl FileArchiver {
             if self.open.as_ref().is_none_or(|(open, _)| open.to < to) {
                 self.open = Some((name, entries));
             }
-        }
-        Ok(())
-    }
-
-    /// Backfills one partition per turn: copies the files that a backup had to omit or that a check found
-    /// damaged, if the node has them now.
-    fn backfill(&mut self, writers: Writers, copier: &mut Copier<'_>) -> Result<(), BackupError> {
-        let partition = copier.partition(self.partition, writers);
-        let stat = partition.stat()?;
-        if stat.as_ref() == self.complete.get(&self.partition) {
-            self.partition = self.partition.wrapping_add(1);
-            return Ok(());
-        }
-        let index = match partition.index() {
-            // The next backup rebuilds a damaged index.
-            Err(BackupError::Damaged { .. }) => BTreeMap::new(),
-            other => other?,
-        };
-        self.complete.extend(
-            stat.filter(|_| index.values().all(|entry| entry.is_intact())).map(|stat| (self.partition, stat)),
-        );
-        let wanted = index
-            .iter()
-            .filter(|(id, entry)| !entry.is_intact() && copier.store.is_some_and(|store| store.has(id)));
-        let wanted = Vec::from_iter(wanted.map(|(id, entry)| (*id, entry.referenced_at)).take(BACKFILL_MAX));
-        let missing = copier.repair(&partition, &wanted)?;
-        if wanted.len() < BACKFILL_MAX || !missing.is_empty() {
-            self.partition = self.partition.wrapping_add(1);
         }
         Ok(())
     }

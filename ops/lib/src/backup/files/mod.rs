@@ -4,6 +4,7 @@
 //! - `partition`: the on-disk layout, and the index of each partition.
 //! - [`copy`]: copying files to the target during a backup.
 //! - [`follow`]: copying new files between backups, by following the journal.
+//! - `backfill`: copying the older files that the target lacks.
 //! - [`lists`]: the record of those new files.
 //! - [`inventory`]: comparing what should exist with what does. [`prune`], `pull` and [`verify`] rest on it.
 //! - [`referenced`]: finding the files that a state references.
@@ -18,6 +19,7 @@
 //! A backup does not copy the files that were moved to the bucket of old files. It only keeps the copies that the target
 //! got earlier, from which a lost bucket can be refilled.
 
+mod backfill;
 pub mod copy;
 pub mod follow;
 pub mod inventory;

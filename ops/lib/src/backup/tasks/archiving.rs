@@ -141,11 +141,12 @@ impl<N: Node> BackupTasks<N> {
         let writer = match &mut task.writer {
             Some(writer) => writer,
             None if self.compare_history(&folder)? => {
-                if self.continues.is_some() {
+                let continues = self.state().continues;
+                if continues.is_some() {
                     self.publish_lineage(&folder)?;
                 }
                 let writer = Archiver::new(folder, self.node.generation(), self.recipients.clone());
-                task.writer.insert(writer.knowing(self.continues, task.segment))
+                task.writer.insert(writer.knowing(continues, task.segment))
             }
             None => return Ok(()),
         };
@@ -171,7 +172,7 @@ impl<N: Node> BackupTasks<N> {
     fn look_at_archive(&self, folder: &Folder, task: &mut LogTask) -> Result<Option<u64>, BackupError> {
         let generation = self.node.generation();
         let last = archive::last_segment(folder, generation, task.segment)?;
-        if last.is_none() {
+        if last.is_none() || self.state().newest.is_none() {
             self.refresh(folder)?;
         }
         let mut state = self.state();
@@ -183,12 +184,12 @@ impl<N: Node> BackupTasks<N> {
         task.segment = last.map_or(0, |last| last.from);
         state.archived = state.archived.max(archived.unwrap_or(0));
         let backup = state.newest.as_ref().filter(|one| one.generation == generation).map(|one| one.index);
-        let held = archived.max(backup).or(self.continues);
+        let held = archived.max(backup).or(state.continues);
         // Without a backup, the archive cannot be behind: that has its own alarm.
         let seen = state.unarchived.seen;
         state.unarchived.note_held(held.unwrap_or(seen));
         let own = task.writer.as_ref().and_then(Archiver::end);
-        let retained = archived.max(own).or(backup).or(self.continues).or(state.backups_began_at);
+        let retained = archived.max(own).or(backup).or(state.continues).or(state.backups_began_at);
         drop(state);
         self.node.retain_log(retained.unwrap_or(u64::MAX));
         Ok(held)

@@ -22,6 +22,8 @@ use std::time::{Duration, Instant};
 const LAG_MAX: Duration = Duration::from_secs(300);
 /// The approximate limit at which counting a backup's missing files stops.
 const COUNTED_MAX: u64 = 1_000;
+/// The pause until the files are counted again is this multiple of the time that counting takes.
+const RECOUNT_PAUSE_FACTOR: u32 = 100;
 
 /// The state of the task between its turns.
 #[derive(Default)]
@@ -80,7 +82,7 @@ impl<N: Node> BackupTasks<N> {
             let state = self.state();
             let base = match &state.newest {
                 Some(newest) => Some((newest.index, Writers::beside(Some(newest)))),
-                None => self.continues.map(|after| (after, Writers::at_level(level))),
+                None => state.continues.map(|after| (after, Writers::at_level(level))),
             };
             Ok(base.map(|(index, writers)| Base { index, writers, archived: state.archived }))
         };
@@ -96,6 +98,7 @@ impl<N: Node> BackupTasks<N> {
     /// alarm stays active until the archive has copied them or a later backup no longer references them.
     pub(super) fn update_missing_files_alarm(&self, folder: &Folder, observer: &dyn Observer) {
         let Some(newest) = self.state().newest.as_ref().map(|newest| newest.id.clone()) else { return };
+        let began = Instant::now();
         let check = Check { reads: false, marks: true, lacking_max: COUNTED_MAX };
         let reason = match inventory::check(folder, check, &mut Progress::new(observer, 0, Phase::Blobs)) {
             Ok(found) if found.lacking == 0 => found.doubt,
@@ -104,7 +107,8 @@ impl<N: Node> BackupTasks<N> {
             }
             Err(error) => Some(error.to_string()),
         };
-        self.state().recount_at = reason.is_some().then(|| Instant::now() + super::RETRY_AFTER);
+        let pause = (began.elapsed() * RECOUNT_PAUSE_FACTOR).min(super::RETRY_AFTER);
+        self.state().recount_at = reason.is_some().then(|| Instant::now() + pause);
         self.node.alarm(BackupAlarm::Failed, reason);
     }
 }

@@ -179,6 +179,8 @@ struct State {
     archived: u64,
     /// The applied index when this node began to take backups. Until there is one, the log after it is retained.
     backups_began_at: Option<u64>,
+    /// For a restored cluster, the last entry of its predecessor.
+    continues: Option<u64>,
     unarchived: archiving::Unarchived,
     archiving: bool,
     scrubbed: Option<ScrubRecord>,
@@ -199,8 +201,6 @@ pub struct BackupTasks<N> {
     place: Place,
     settings: BackupSection,
     recipients: Recipients,
-    /// For a restored cluster, the last entry of its predecessor.
-    continues: Option<u64>,
     begun: Instant,
     state: Mutex<State>,
     /// Held during a backup. A slow one may lose the lease, but its checkpoint is still in the node's directory then.
@@ -238,13 +238,13 @@ impl<N: Node> BackupTasks<N> {
         }
         // The survey names a record that cannot be read.
         let continues = Lineage::open(&node.data(), node.cluster()).unwrap_or_default().map(|own| own.after);
-        let state = State { unarchived: archiving::Unarchived::after(node.applied()), ..State::default() };
+        let state =
+            State { continues, unarchived: archiving::Unarchived::after(node.applied()), ..State::default() };
         Ok(Arc::new(Self {
             node,
             place,
             settings,
             recipients,
-            continues,
             begun: Instant::now(),
             state: Mutex::new(state),
             taking: Mutex::default(),

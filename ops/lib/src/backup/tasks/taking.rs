@@ -4,7 +4,8 @@ use super::{AGE_MAX, BackupAlarm, BackupTasks, Node, RETRY_AFTER, Task, rank};
 use crate::backup::{
     BackupError, NoObserver, Observer,
     coverage::FUTURE_MAX_MS,
-    lease, lineage,
+    lease,
+    lineage::{self, Lineage},
     lock::Writers,
     manifest::Manifest,
     retention::{self, Pruned},
@@ -98,7 +99,13 @@ impl<N: Node> BackupTasks<N> {
     /// Loads the newest readable manifest from the target, so that it is known even after the node restarts.
     pub(super) fn refresh(&self, folder: &Folder) -> Result<(), BackupError> {
         let known = self.state().newest.as_ref().map(|m| m.id.clone());
-        if folder.backup_ids()?.pop() == known {
+        let last = folder.backup_ids()?.pop();
+        if last.is_none() && self.state().continues.is_none() {
+            // A member that has joined a restored cluster has no record of its own. The survey names a damaged one.
+            self.state().continues =
+                folder.record::<Lineage>().unwrap_or_default().map(|record| record.after);
+        }
+        if last == known {
             return Ok(());
         }
         let (newest, mut state) = (folder.newest()?, self.state());

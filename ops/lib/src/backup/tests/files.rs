@@ -55,7 +55,11 @@ impl Fixture {
     pub(super) fn follow(&self, archiver: &mut FileArchiver, turns: usize) -> u64 {
         let folder = self.folder();
         let newest = manifest::readable(&folder).expect("listed").pop().expect("a backup");
-        let base = Base { index: newest.index, writers: Writers::beside(Some(&newest)), archived: u64::MAX };
+        let base = Base {
+            index: newest.index,
+            writers: Writers::beside(Some(&newest)),
+            archived: archive::last_segment(&folder, 1, 0).expect("listed").map_or(0, |last| last.to),
+        };
         let (recipients, store) = (&self.recipients, Some(&self.node.files as &dyn files::copy::FileSource));
         let mut copier = Copier {
             folder: &folder,
@@ -153,7 +157,7 @@ fn files_missing_on_the_node_do_not_block_a_backup_and_are_added_later() {
         for text in ["old", "new"] {
             fixture.node.files.put(None, text.as_bytes()).expect("fetched");
         }
-        assert_eq!(fixture.follow(&mut archiver, 256), fixture.node.index());
+        assert_eq!(fixture.follow(&mut archiver, 1), fixture.node.index());
         assert_eq!(fixture.lacking(), 0);
         assert_eq!(
             fixture.verify(&manifest.id).expect("whole").blobs,
@@ -174,7 +178,7 @@ fn a_backup_for_new_recipients_does_not_wait_for_all_files_and_the_old_copies_st
     fixture.take();
     assert_eq!(fixture.lacking(), 1);
     assert_eq!((fixture.keep_last(1, false), fixture.text(&id).as_deref()), (0, Some("a paper")));
-    fixture.follow(&mut FileArchiver::default(), 256);
+    fixture.follow(&mut FileArchiver::default(), 1);
     assert_eq!((fixture.keep_last(1, false), fixture.text(&id).as_deref()), (1, Some("a paper")));
     assert!(fixture.place(&id).is_some_and(|place| place.extension().is_some_and(|end| end == "age")));
 }
@@ -259,6 +263,7 @@ fn a_partition_that_vanishes_with_its_index_is_damage_until_the_next_backup() {
     fixture.node.upload("early");
     let backup = fixture.take();
     let late = fixture.node.upload("late");
+    fixture.work(0);
     fixture.follow(&mut FileArchiver::default(), 1);
     std::fs::remove_dir_all(fixture.place(&late).unwrap().parent().unwrap()).unwrap();
     assert_eq!(scrub(&fixture.folder(), 0, &NoObserver).unwrap().damaged, 1);

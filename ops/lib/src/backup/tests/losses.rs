@@ -98,21 +98,48 @@ fn each_deleted_file_is_reported_by_every_check_or_harmless() {
 }
 
 #[test]
-fn scans_that_are_lost_with_all_their_records_are_noticed() {
+fn files_that_are_lost_with_their_records_are_noticed() {
     let (fixture, scans) = small_target(12);
     let late = |folder: &Folder| files::locations(folder, &scans[2]).unwrap().remove(0);
     let list = |folder: &Folder, at: usize| files::lists::names(folder).unwrap()[at].path(folder);
     type Loss<'a> = &'a dyn Fn(&Folder) -> Vec<PathBuf>;
-    let losses: [Loss<'_>; 4] = [
+    let losses: [Loss<'_>; 5] = [
         &|folder| vec![folder.files()],
         &|folder| vec![folder.files(), folder.path().join("scan-lists"), folder.path().join("sample.json")],
         &|folder| vec![late(folder), list(folder, 1)],
         &|folder| vec![late(folder), list(folder, 1), list(folder, 2)],
+        &|folder| {
+            let last =
+                crate::backup::sidecar::Sidecars::list(folder, 1).unwrap().all().last().cloned().unwrap();
+            vec![folder.archive(1).join(last.segment.text()), last.path(folder, 1)]
+        },
     ];
     for (number, loss) in losses.into_iter().enumerate() {
         let (_, folder) = copy_of(&fixture);
         loss(&folder).iter().for_each(|path| crate::backup::target::remove(path).unwrap());
         assert_eq!(passing(&fixture, &folder).0, [""; 0], "loss {number}");
+    }
+}
+
+#[test]
+fn an_archive_of_scans_that_has_stopped_is_noticed_without_a_key() {
+    let mut fixture = Fixture::at_level(true, 12);
+    fixture.take();
+    fixture.node.upload("never archived");
+    fixture.work(100);
+    assert_eq!(passing(&fixture, &fixture.folder()).0, [""; 0]);
+}
+
+#[test]
+fn the_nodes_name_a_copy_whose_program_cannot_read_their_backups() {
+    let (fixture, _) = small_target(12);
+    let (folder, at_ms) = (fixture.folder(), crate::backup::now_ms());
+    for format in [None, Some(manifest::FORMAT)] {
+        folder.put_record(&pull::Pulled { at_ms, format, ..Default::default() }).unwrap();
+        let faults = Inventory::of(&folder)
+            .unwrap()
+            .faults(&crate::backup::coverage::Live { now_ms: at_ms, ..Default::default() });
+        assert_eq!(faults.iter().any(|fault| fault.text.contains("too old")), format.is_none());
     }
 }
 

@@ -12,6 +12,7 @@ mod host;
 mod increments;
 mod leases;
 mod ledgers;
+mod lineages;
 mod losses;
 mod pulls;
 mod restores;
@@ -250,6 +251,17 @@ impl Fixture {
     fn take(&self) -> Manifest {
         // A backup's id consists of the time in seconds and the index, which may be unchanged.
         self.try_take(&NoObserver).expect("a backup is taken")
+    }
+
+    /// Takes a backup of a restored cluster.
+    fn take_in(&self, folder: &Folder, generation: u64) {
+        let (Self { recipients, node, .. }, lock) =
+            (self, folder.lock_exclusive(Work::Backup, "test").unwrap());
+        let options =
+            Options { recipients, rate: 0, files_within: Duration::MAX, work: &node.work, store: None };
+        let info = BackupInfo { generation, ..self.info() };
+        take(folder, &lock, &|into: &Path| node.engine.checkpoint(into), &info, &options, &NoObserver)
+            .unwrap();
     }
 
     fn archiver(&self) -> Archiver {

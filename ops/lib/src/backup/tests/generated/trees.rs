@@ -62,15 +62,6 @@ impl Node {
     }
 }
 
-fn back_up(fixture: &Fixture, cluster: &Cluster) {
-    let folder = fixture.target.folder(cluster.id);
-    let lock = folder.lock_exclusive(Work::Backup, "test").unwrap();
-    let Fixture { recipients, node, .. } = fixture;
-    let options = Options { recipients, rate: 0, files_within: Duration::MAX, work: &node.work, store: None };
-    let info = BackupInfo { generation: cluster.generation, ..fixture.info() };
-    take(&folder, &lock, &|into: &Path| node.engine.checkpoint(into), &info, &options, &NoObserver).unwrap();
-}
-
 /// Returns the number of restores.
 pub(super) fn run(seed: u64) -> Result<usize, String> {
     let mut random = ChaCha8Rng::seed_from_u64(seed);
@@ -83,7 +74,7 @@ pub(super) fn run(seed: u64) -> Result<usize, String> {
         Fixture::new(is_encrypted)
     };
     let mut clusters = vec![Cluster { id: CLUSTER, generation: 1, first: fixture.node.index(), last: 0 }];
-    back_up(&fixture, &clusters[0]);
+    fixture.take();
     let (mut acknowledged, mut listed) = (BTreeSet::new(), BTreeSet::new());
     for round in 0..RESTORES {
         let own = clusters.last_mut().expect("one");
@@ -98,7 +89,7 @@ pub(super) fn run(seed: u64) -> Result<usize, String> {
             acknowledged.insert(key);
             archiver.turn(&fixture.node, &NoObserver).unwrap();
             if random.gen_bool(0.15) {
-                back_up(&fixture, own);
+                fixture.take_in(&fixture.target.folder(own.id), own.generation);
             }
         }
         own.last = fixture.node.index();
