@@ -413,12 +413,29 @@ impl Node {
             self.security.clone(),
             self.stop.clone(),
         ));
-        self.tasks.spawn(workstations::sweep(backend.shared()));
+        let progress = |name| crate::tasks::progress(&self.alarms, name);
+        self.tasks.spawn(workstations::sweep(backend.shared(), progress("workstation checks")));
         self.tasks.spawn(dispatch::follow(backend.clone()));
-        self.tasks.spawn(attendance::report_leases(backend.shared(), self.attendance.clone()));
-        self.tasks.spawn(attendance::run_ledger(backend.shared(), self.attendance.clone()));
-        self.tasks.spawn(office_leases::report_contacts(backend.shared(), self.offices.clone()));
-        self.tasks.spawn(office_leases::run(backend.shared(), self.offices.clone()));
+        self.tasks.spawn(attendance::report_leases(
+            backend.shared(),
+            self.attendance.clone(),
+            progress("workstation reports"),
+        ));
+        self.tasks.spawn(attendance::run_ledger(
+            backend.shared(),
+            self.attendance.clone(),
+            progress("workstation leases"),
+        ));
+        self.tasks.spawn(office_leases::report_contacts(
+            backend.shared(),
+            self.offices.clone(),
+            progress("office reports"),
+        ));
+        self.tasks.spawn(office_leases::run(
+            backend.shared(),
+            self.offices.clone(),
+            progress("office leases"),
+        ));
         self.tasks.spawn(access_alarm::run(backend.shared(), self.cluster.clone(), self.alarms.clone()));
         self.tasks.spawn(office_alarms::run(backend.shared(), self.offices.clone(), self.alarms.clone()));
         self.tasks.spawn(case_migration::run(backend.clone()));

@@ -36,7 +36,7 @@ fn path(backend: &NodeBackend) -> PathBuf {
 /// Saves the watermark, or removes it while a file is lost or damaged. Losing it only causes a full comparison.
 pub(super) async fn run(backend: &Arc<NodeBackend>) {
     loop {
-        tokio::time::sleep(SAVE_EVERY).await;
+        backend.alarms.sleep(okno_infra::alarms::Duty::new("file watermark"), SAVE_EVERY).await;
         let (counts, own) = (backend.files.missing.counts(), backend.clone());
         let save = move || {
             let index = counts.complete_up_to;

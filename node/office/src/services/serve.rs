@@ -186,9 +186,10 @@ impl Services {
     /// Spawns the background tasks, which run until the program stops.
     fn spawn_tasks(&self) {
         let (backend, attendance) = (&self.backend, Arc::new(Attendance::default()));
-        tokio::spawn(workstations::sweep(backend.clone()));
-        tokio::spawn(attendance::report_leases(backend.clone(), attendance.clone()));
-        tokio::spawn(attendance::run_ledger(backend.clone(), attendance));
+        // An office server has no alarms of duties.
+        tokio::spawn(workstations::sweep(backend.clone(), || {}));
+        tokio::spawn(attendance::report_leases(backend.clone(), attendance.clone(), || {}));
+        tokio::spawn(attendance::run_ledger(backend.clone(), attendance, || {}));
         tokio::spawn(backend.stop.clone().run_until_cancelled_owned(blobs::run_in_office(backend.clone())));
         let (shared, own) = (self.shared.clone(), backend.clone());
         tokio::spawn(backend.stop.clone().run_until_cancelled_owned(async move {

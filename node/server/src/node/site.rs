@@ -47,6 +47,7 @@ impl Node {
                         self.sides.peers.clone(),
                         okno_cluster::limits::Limits::of(&self.settings.raft),
                     ),
+                    crate::tasks::progress(&self.alarms, "witness requests"),
                 );
                 self.tasks.spawn(self.stop_peers.clone().run_until_cancelled_owned(asking));
             }

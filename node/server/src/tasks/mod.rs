@@ -32,3 +32,12 @@ mod sync_probe;
 pub mod volumes;
 pub mod watchdog;
 pub mod witness;
+
+/// Returns the function that a duty's loop calls at each turn, so that an alarm is raised if it hangs.
+pub fn progress(
+    alarms: &std::sync::Arc<okno_infra::alarms::Alarms>,
+    name: &'static str,
+) -> impl Fn() + use<> {
+    let (alarms, duty) = (alarms.clone(), okno_infra::alarms::Duty::new(name));
+    move || alarms.progress(duty)
+}

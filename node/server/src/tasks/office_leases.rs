@@ -33,8 +33,9 @@ const COMMANDS_MAX: usize = 64;
 /// Periodically reports to the leader which office servers have contacted this node, until the node stops.
 /// There are no office servers below feature level 8, so no member receives a message format that it cannot
 /// read.
-pub async fn report_contacts(backend: Arc<Backend>, servers: Arc<OfficeServers>) {
+pub async fn report_contacts(backend: Arc<Backend>, servers: Arc<OfficeServers>, progress: impl Fn()) {
     loop {
+        progress();
         tokio::select! {
             () = backend.stop.cancelled() => return,
             () = tokio::time::sleep(POLL_INTERVAL) => {}
@@ -57,11 +58,12 @@ pub async fn report_contacts(backend: Arc<Backend>, servers: Arc<OfficeServers>)
 }
 
 /// Expires the leases of silent office servers whenever this node is the leader. Returns when the node stops.
-pub async fn run(backend: Arc<Backend>, servers: Arc<OfficeServers>) {
+pub async fn run(backend: Arc<Backend>, servers: Arc<OfficeServers>, progress: impl Fn()) {
     let mut ticks = tokio::time::interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (mut in_flight, mut reported) = (FuturesUnordered::new(), BTreeSet::<String>::new());
     loop {
+        progress();
         tokio::select! {
             () = backend.stop.cancelled() => return,
             Some(office) = in_flight.next(), if !in_flight.is_empty() => {

@@ -4,7 +4,7 @@
 use super::backups::{Backups, ForkProof};
 use okno_cluster::{ClusterHandle, NodePhase};
 use okno_infra::{
-    alarms::{Alarms, kinds},
+    alarms::{Alarms, Duty, kinds},
     uptime,
 };
 use okno_ops::{
@@ -106,8 +106,12 @@ impl SiteGuard {
                 is_forked,
             }
         };
+        // The name lasts as long as the process, and a node has at most two targets.
+        let name = format!("watching for a standby on {}", place.root().display()).leak();
+        let duty = Duty { alarm: kinds::BACKUP_TARGET_SILENT, ..Duty::quick(name) };
         let work = move || {
             while !stop.is_cancelled() {
+                guard.alarms.progress(duty);
                 // An unavailable target has its own alarm.
                 let is_idle = matches!(guard.watch.turn(&place, now(), || own(&guard)), Ok(false));
                 std::thread::sleep(if is_idle { LOOK_INTERVAL } else { TURN });

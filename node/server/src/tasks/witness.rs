@@ -39,7 +39,12 @@ async fn ask(dialer: &PeerDialer, grantor: &Grantor, request: &Request) -> io::R
 }
 
 /// Asks every witness for a grant, once in each turn. An answer counts for as long as its lease would.
-pub async fn keep_asking(watch: Arc<Watch>, cluster: Arc<ClusterHandle>, dialer: PeerDialer) {
+pub async fn keep_asking(
+    watch: Arc<Watch>,
+    cluster: Arc<ClusterHandle>,
+    dialer: PeerDialer,
+    progress: impl Fn(),
+) {
     let lease = watch.settings().lease;
     let round = async || {
         let asked = now();
@@ -55,6 +60,7 @@ pub async fn keep_asking(watch: Arc<Watch>, cluster: Arc<ClusterHandle>, dialer:
     };
     let mut rounds = futures::stream::FuturesUnordered::new();
     loop {
+        progress();
         rounds.push(round());
         let answered = async { while rounds.next().await.is_some() {} };
         drop(tokio::time::timeout(TURN.max(lease / ROUNDS_MAX), answered).await);

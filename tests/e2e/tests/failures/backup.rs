@@ -70,7 +70,13 @@ async fn all_hosts_are_lost_and_a_point_in_time_is_restored() {
     let officer = room.cluster.officer();
     let load = Load::start(&room.cluster, 8);
     load.progress(300).await;
-    let made = oknoctl(&room.cluster, &["backup", "now"]).await.expect("taken under load");
+    // The cluster's first scheduled backup may be under way, and then it holds the lease.
+    let made = eventually("a backup under load", ARCHIVED_WITHIN, async || {
+        let made = oknoctl(&room.cluster, &["backup", "now"]).await;
+        assert!(made.as_ref().err().is_none_or(|error| error.contains("BACKUP_BUSY")), "{made:?}");
+        made
+    })
+    .await;
     let backup = made["backup"]["id"].as_str().expect("an id").to_owned();
     assert_eq!(made["backup"]["encrypted"], true);
     load.progress(300).await;

@@ -103,12 +103,15 @@ impl Attendance {
 }
 
 /// Reports this node's workstations to the leader until the node stops.
-pub async fn report_leases(backend: Arc<Backend>, attendance: Arc<Attendance>) {
+///
+/// It calls `progress` at each turn.
+pub async fn report_leases(backend: Arc<Backend>, attendance: Arc<Attendance>, progress: impl Fn()) {
     let mut roles = match &backend.platform {
         Platform::Node(member) => Some(member.cluster.roles()),
         Platform::Office(_) => None,
     };
     loop {
+        progress();
         report_once(&backend, &attendance).await;
         tokio::select! {
             () = backend.stop.cancelled() => return,
@@ -174,12 +177,15 @@ struct Update {
 
 /// Maintains the ledger while this node is the leader, and sends its changes to the queues. Runs until the
 /// node stops.
-pub async fn run_ledger(backend: Arc<Backend>, attendance: Arc<Attendance>) {
+///
+/// It calls `progress` at each turn.
+pub async fn run_ledger(backend: Arc<Backend>, attendance: Arc<Attendance>, progress: impl Fn()) {
     let mut under_way = FuturesUnordered::new();
     let mut sending: BTreeMap<String, Update> = BTreeMap::new();
     // The retry times of workstations whose queue was unreachable or refused the command.
     let mut waiting: BTreeMap<String, Instant> = BTreeMap::new();
     loop {
+        progress();
         match backend.platform.deciding_term() {
             None => {
                 *attendance.ledger.lock() = Ledger::default();

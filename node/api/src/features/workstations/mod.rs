@@ -144,9 +144,12 @@ impl Leases {
 }
 
 /// Periodically expires leases and reports the lost workstations, until the node stops.
-pub async fn sweep(backend: Arc<Backend>) {
+///
+/// It calls `progress` at each turn.
+pub async fn sweep(backend: Arc<Backend>, progress: impl Fn()) {
     let mut ticker = tokio::time::interval(SWEEP_EVERY);
     loop {
+        progress();
         tokio::select! {
             () = backend.stop.cancelled() => return,
             _ = ticker.tick() => {}
