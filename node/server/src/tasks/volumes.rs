@@ -41,3 +41,19 @@ fn probe(data: &Path, directory: &Path) -> Outcome {
     };
     (&probed.map_err(|error| format!("{}: {error}", directory.display()))).into()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_directory_on_another_volume_is_probed() {
+        let (directory, other_volume) = (tempfile::tempdir().unwrap(), Path::new("/proc"));
+        let directory = directory.path();
+        assert!(matches!(probe(other_volume, directory), Outcome::Done));
+        assert!(matches!(probe(other_volume, &directory.join("absent")), Outcome::Idle));
+        std::fs::create_dir(directory.join("probe")).unwrap();
+        assert!(matches!(probe(other_volume, directory), Outcome::Failed(_)));
+        assert!(matches!(probe(directory, directory), Outcome::Idle));
+    }
+}

@@ -661,8 +661,12 @@ async fn a_purge_after_a_restart_removes_an_erased_scan() {
     // A start within a second of the upload would pass for the upload's own pin.
     tokio::time::sleep(Duration::from_secs(1)).await;
     restart(&mut cluster, 1).await;
+    // An interrupted snapshot leaves tables that may hold the erased case.
+    let incoming = cluster.entry(1).data.join("incoming");
+    std::fs::create_dir_all(&incoming).unwrap();
+    std::fs::write(incoming.join("000007.sst"), "erased").unwrap();
     oknoctl(&cluster, &["privacy", "purge"]).await.done();
-    assert!(!replica_path(&cluster, 1, &scan).exists());
+    assert!(!replica_path(&cluster, 1, &scan).exists() && !incoming.join("000007.sst").exists());
 }
 
 #[tokio::test]

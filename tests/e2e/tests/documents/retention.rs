@@ -52,6 +52,13 @@ async fn archived(cluster: &Cluster, target: &str, index: u64) -> u64 {
     .await
 }
 
+/// Returns the kinds of the problems that `doctor` names.
+async fn problems(cluster: &Cluster) -> BTreeSet<String> {
+    let report = oknoctl(cluster, &["doctor"]).await.answer;
+    let all = report["problems"].as_array().expect("a list");
+    all.iter().map(|problem| problem["kind"].to_string()).collect()
+}
+
 async fn applied(cluster: &Cluster) -> u64 {
     cluster.status(cluster.leader().await).await.expect("it runs").applied_index
 }
@@ -83,6 +90,8 @@ async fn files_are_restored_after_the_state_when_all_hosts_and_keys_are_lost() {
     let moment = applied(&cluster).await;
     let later = cluster.test_file(4, 100).await;
     assert_eq!(archived(&cluster, target, applied(&cluster).await).await, backup, "there is no later backup");
+    // The tests' host has problems of its own, such as a target on the disk of the data.
+    let of_the_host = problems(&cluster).await;
 
     cluster.kill_all();
     for node in cluster.ids() {
@@ -113,8 +122,6 @@ async fn files_are_restored_after_the_state_when_all_hosts_and_keys_are_lost() {
     restore.extend(to.iter().map(String::as_str));
     assert_eq!(oknoctl(&cluster, &restore).await.done()["blobs"], 3);
     cluster.set("cluster", "id", id.as_str());
-    // A backup of the new cluster would only take time.
-    cluster.set("backup", "target", "");
     cluster.start_all();
     cluster.wait_ready().await;
 
@@ -158,6 +165,14 @@ async fn files_are_restored_after_the_state_when_all_hosts_and_keys_are_lost() {
     cluster.assert_files(&files).await;
     let gone = officer.client.download_file(&later.id).await.expect_err("it came behind the moment");
     assert_eq!(gone.reason(), "FILE_UNKNOWN");
+
+    // The new cluster's own folder soon has everything, and the restore leaves no alarm behind.
+    let verify = ["backup", "verify", "--target", target, "--of", &id, "--identity", secret];
+    eventually("a whole backup, and no new problem", 2 * PATIENCE, async || {
+        let (_, found) = (oknoctl(&cluster, &verify).await.result()?, problems(&cluster).await);
+        if found.is_subset(&of_the_host) { Ok(()) } else { Err(format!("{found:?}")) }
+    })
+    .await;
 }
 
 #[tokio::test]
