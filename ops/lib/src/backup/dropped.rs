@@ -7,11 +7,11 @@
 //! A fault of a later history never fails the restore, because it may be the reason for restoring an earlier moment.
 
 use super::{
-    BackupError, Observer, archive,
+    BackupError, Observer,
     crypt::Identities,
-    inventory::Archive,
+    cutoff,
     ledger::{self, PENDING, WITHDRAWALS},
-    lineage::{self, Lineage},
+    lineage::{self, Lineage, end_of},
     manifest,
     planted::{self, Planted},
     route::Route,
@@ -87,7 +87,8 @@ pub(super) fn review(
     let end = end_of(&own.folder, own.generation)?;
     let mut later = lineage::later(&own.folder, &route.backup.genesis, own.generation)?;
     later.retain(|_| !planted::is(Planted::LaterClustersAreIgnored));
-    if end <= index && later.is_empty() {
+    let set_aside = cutoff::all_set_aside(own, &later)?;
+    if end <= index && later.is_empty() && set_aside.is_empty() {
         return Ok(0);
     }
     let path = work.join(LIST);
@@ -112,25 +113,13 @@ pub(super) fn review(
         let rebuilt = reviewer.rebuild_later(&cluster.folder);
         reviewer.compare(&cluster.folder, rebuilt, end_of(&cluster.folder, cluster.generation)?)?;
     }
+    set_aside.into_iter().for_each(|reason| review.unread(reason));
     let withdrawals = review.finish(&mut list)?;
     list.flush().and_then(|()| list.get_ref().sync_all()).map_err(&io)?;
     if !withdrawals.is_empty() {
         ledger::write(&work.join(WITHDRAWALS), &withdrawals)?;
     }
     Ok(erased)
-}
-
-/// Returns the last entry that a cluster is known to have stored, even if it can no longer be read.
-fn end_of(folder: &Folder, generation: u64) -> Result<u64, BackupError> {
-    let archived = match Archive::end_of(folder, generation) {
-        Err(BackupError::Damaged { .. }) => {
-            archive::last_segment(folder, generation, 0)?.map_or(0, |name| name.to)
-        }
-        archived => archived?,
-    };
-    let backups = manifest::list(folder)?.into_iter();
-    let backups = backups.filter(|(_, read)| read.as_ref().map_or(true, |one| one.generation == generation));
-    Ok(backups.map(|(id, _)| manifest::Manifest::order(&id).0).fold(archived, u64::max))
 }
 
 impl Reviewer<'_> {

@@ -10,7 +10,7 @@ use super::{
         sample,
     },
     generation, ledger,
-    lineage::Lineage,
+    lineage::{self, Lineage},
     manifest::{self, Listed, Manifest},
     objects::{Progress, StoredForms},
     planted::{self, Planted},
@@ -19,12 +19,9 @@ use super::{
     retention::{self, BackupState, Policy},
     scrub::{Damage, ScrubRecord},
     sidecar::{Sidecar, Sidecars},
-    target::{Folder, Target},
+    target::Folder,
 };
 use std::collections::BTreeMap;
-
-/// The number of clusters in a row without a backup through which an inventory looks for one.
-const PREDECESSORS_MAX: usize = 16;
 
 /// A backup's id with its manifest and state, or with the error from reading it.
 pub type Backup = (String, Result<(Manifest, BackupState), BackupError>);
@@ -136,25 +133,24 @@ impl Inventory {
     /// Like [`Self::of`], and also lists every scan. That takes minutes for millions of them. A restored cluster
     /// without a backup is shown with those of its predecessor, as a restore would use them.
     pub fn listed(folder: &Folder, observer: &dyn Observer) -> Result<Self, BackupError> {
-        Self::listed_within(folder, observer, PREDECESSORS_MAX)
+        let mut inherited = None;
+        for earlier in lineage::needed_predecessors(folder)?.iter().rev() {
+            inherited = Some(Self::listed_after(earlier, inherited, observer)?);
+        }
+        Self::listed_after(folder, inherited, observer)
     }
 
-    fn listed_within(
+    fn listed_after(
         folder: &Folder,
+        predecessor: Option<Self>,
         observer: &dyn Observer,
-        predecessors: usize,
     ) -> Result<Self, BackupError> {
         let scans = scans::check(folder, Check::LISTING, &mut Progress::new(observer, 0, Phase::Blobs))?;
         let mut found = Self { scans: Some(scans), ..Self::of(folder)? };
         if found.continues
-            && predecessors > 0
+            && let Some(earlier) = predecessor
             && let Some(lineage) = folder.record::<Lineage>()?
         {
-            let earlier = Self::listed_within(
-                &Target::of(folder).folder(lineage.replaces),
-                observer,
-                predecessors - 1,
-            )?;
             found.inherit(folder, earlier, lineage)?;
         }
         Ok(found)
@@ -168,8 +164,7 @@ impl Inventory {
             return Ok(());
         };
         let damage = Damage::found_by(folder, self.scrubbed.as_ref())?;
-        let own =
-            Archive::read(folder, super::lineage::generation_of(folder)?, &damage, witnessed_end(folder)?)?;
+        let own = Archive::read(folder, lineage::generation_of(folder)?, &damage, witnessed_end(folder)?)?;
         let mut segments = earlier.archives.remove(&generation).unwrap_or_default().segments;
         segments.retain(|one| one.name.from <= after);
         if let Some(last) = segments.last_mut().filter(|last| last.name.to > after) {
@@ -201,7 +196,7 @@ impl Inventory {
         noting(folder.record::<Policy>(), &mut unreadable)?;
         let continues = match noting(folder.record::<Lineage>(), &mut unreadable)? {
             Some(Lineage { after, .. }) if backups.is_empty() => {
-                let segments = archive::segments(folder, super::lineage::generation_of(folder)?)?;
+                let segments = archive::segments(folder, lineage::generation_of(folder)?)?;
                 segments.first().is_none_or(|first| first.from <= after + 1)
             }
             _ => false,

@@ -218,3 +218,39 @@ pub(super) fn dependent(from: &Folder, newest: &Manifest) -> Result<Option<Uuid>
     let Some(folder) = last_with_work(from, &newest.genesis, newest.generation)? else { return Ok(None) };
     Ok(folder.backup_ids()?.is_empty().then_some(folder.cluster))
 }
+
+/// Returns the last entry that a cluster is known to have stored, even if it can no longer be read.
+pub(super) fn end_of(folder: &Folder, generation: u64) -> Result<u64, BackupError> {
+    let archived = match super::inventory::Archive::end_of(folder, generation) {
+        Err(BackupError::Damaged { .. }) => {
+            archive::last_segment(folder, generation, 0)?.map_or(0, |name| name.to)
+        }
+        archived => archived?,
+    };
+    let backups = manifest::list(folder)?.into_iter();
+    let backups = backups.filter(|(_, read)| read.as_ref().map_or(true, |one| one.generation == generation));
+    Ok(backups.map(|(id, _)| manifest::Manifest::order(&id).0).fold(archived, u64::max))
+}
+
+/// Returns the folders that a restore of a cluster without a backup reads besides its own, nearest first. The last one has
+/// the backups.
+pub(super) fn needed_predecessors(folder: &Folder) -> Result<Vec<Folder>, BackupError> {
+    let (target, mut found) = (Target::of(folder), Vec::<Folder>::new());
+    let present = target.clusters()?;
+    loop {
+        let own = found.last().unwrap_or(folder);
+        if !own.backup_ids()?.is_empty() {
+            return Ok(found);
+        }
+        // The inventory names a damaged record, and a predecessor that is gone.
+        let replaced = match own.record::<Lineage>() {
+            Err(BackupError::Damaged { .. }) => None,
+            record => record?.map(|record| record.replaces),
+        };
+        let is_new = |cluster: &Uuid| found.iter().chain([folder]).all(|one| one.cluster != *cluster);
+        let Some(cluster) = replaced.filter(|cluster| present.contains(cluster) && is_new(cluster)) else {
+            return Ok(found);
+        };
+        found.push(target.folder(cluster));
+    }
+}

@@ -35,6 +35,7 @@
 pub mod archive;
 pub mod coverage;
 pub mod crypt;
+mod cutoff;
 pub mod damage;
 pub mod dropped;
 pub mod files;

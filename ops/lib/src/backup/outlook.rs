@@ -4,7 +4,7 @@
 use super::{
     BackupError, Observer, Phase,
     archive::Archived,
-    format_time,
+    cutoff, format_time,
     inventory::Inventory,
     ledger, lineage,
     manifest::Manifest,
@@ -90,6 +90,7 @@ pub fn outlook(plan: &Plan<'_>, observer: &dyn Observer) -> Result<Outlook, Back
     warnings.extend(ledger_gap(plan, &route, end.index, 0)?);
     let own = route.stretch_of(end.index);
     let later = lineage::later(&own.folder, &backup.genesis, own.generation)?;
+    warnings.extend(cutoff::all_set_aside(own, &later)?);
     let keys = plan.identities.recipients();
     for cluster in &later {
         if let Some(loss) = Inventory::of(&cluster.folder)?.loss_of_entries(0) {

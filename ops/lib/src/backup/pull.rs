@@ -7,7 +7,7 @@
 //! A pull also scrubs the copy when that is due, and fetches again what is damaged or missing.
 
 use super::{
-    BackupError, BackupSection, Observer, Phase, archive,
+    BackupError, BackupSection, Observer, Phase, archive, cutoff,
     files::{self, inventory::Scans, lists::Mark, pull::Coverage, sample::Sample},
     format_time, generation,
     inventory::Inventory,
@@ -404,6 +404,7 @@ impl Puller<'_> {
         {
             copy.put_record(&record)?;
         }
+        self.noting(cutoff::record(source, copy, self.options.before_ms.is_some()));
         let mut archived = 0;
         for generation in archive::generations(source)? {
             self.archive(source, copy, (generation, oldest))?;

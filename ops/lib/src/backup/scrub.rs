@@ -10,7 +10,7 @@
 use super::{
     BackupError, Observer, Phase, archive,
     files::inventory::{self, Check},
-    format_time, ledger, manifest, now_ms,
+    format_time, ledger, lineage, manifest, now_ms,
     objects::{self, Progress, StoredForm, StoredForms},
     target::{Folder, Record, Target},
     throttle::Throttle,
@@ -165,8 +165,22 @@ fn named(folder: &Folder) -> Result<(Files, Vec<String>), BackupError> {
 }
 
 /// Reads everything in the folder at up to `rate` bytes per second (0 means unlimited), and records the
-/// result on the target.
+/// result on the target. A restored cluster without a backup depends on its predecessor's folder, so that is read too.
 pub fn scrub(folder: &Folder, rate: u64, observer: &dyn Observer) -> Result<ScrubRecord, BackupError> {
+    let mut inherited = ScrubRecord::default();
+    for earlier in lineage::needed_predecessors(folder)?.iter().rev() {
+        inherited = scrub_after(earlier, &inherited, rate, observer)?;
+    }
+    scrub_after(folder, &inherited, rate, observer)
+}
+
+/// Scrubs one folder. Its record includes the counts and the faults of `inherited`.
+fn scrub_after(
+    folder: &Folder,
+    inherited: &ScrubRecord,
+    rate: u64,
+    observer: &dyn Observer,
+) -> Result<ScrubRecord, BackupError> {
     let (files, mut damaged) = named(folder)?;
     let total = files.values().filter_map(|forms| forms.last()).map(|(size, _)| *size).sum();
     let mut progress =
@@ -217,10 +231,10 @@ pub fn scrub(folder: &Folder, rate: u64, observer: &dyn Observer) -> Result<Scru
     let scrubbed = ScrubRecord {
         at_ms,
         at: format_time(at_ms),
-        files: read,
-        bytes: progress.done,
-        damaged: damaged.len() as u64 + unnamed,
-        named: damaged.into_iter().take(LISTED_MAX).collect(),
+        files: inherited.files + read,
+        bytes: inherited.bytes + progress.done,
+        damaged: inherited.damaged + damaged.len() as u64 + unnamed,
+        named: damaged.into_iter().chain(inherited.named.iter().cloned()).take(LISTED_MAX).collect(),
         places,
     };
     observer.step("scrubbed")?;

@@ -11,7 +11,7 @@
 //!     backups/<id>/manifest.json manifest.sha256
 //!     archive/<generation>/<from>-<to>-<chain>.seg[.age]
 //!     sidecars/<generation>/                    facts about each segment (see `sidecar`)
-//!     *.json                                    the retention policy, the lineage, and the last scrub, rehearsal and pulls
+//!     *.json                                    the retention policy, the lineage, the last scrub, rehearsal and pulls, and a cut-off
 //!     files/<recipients>/ab/<sha-256>[.age]     scans, signatures, printed forms (see `files`)
 //!     scan-lists/<from>-<to>-<recipients>       the scans that were added since the last backup
 //!     tmp/                                      incomplete files, which expire by their age

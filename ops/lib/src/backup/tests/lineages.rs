@@ -93,6 +93,21 @@ fn the_checks_judge_it_and_not_its_predecessor() {
 }
 
 #[test]
+fn its_scrub_reads_the_backups_of_its_predecessor() {
+    let Family { fixture: _kept, old, new, .. } = family();
+    let damaged = || crate::backup::scrub::scrub(&new, 0, &NoObserver).unwrap().damaged;
+    assert_eq!(damaged(), 0);
+    let newest = old.newest().unwrap().unwrap();
+    let object =
+        crate::backup::objects::path(&old, &newest.recipients_name, true, &newest.database[0].sha256);
+    let mut bytes = fs::read(&object).unwrap();
+    bytes[0] ^= 1;
+    fs::write(object, bytes).unwrap();
+    assert_eq!(damaged(), 1);
+    assert!(Inventory::listed(&new, &NoObserver).unwrap().objection().is_some());
+}
+
+#[test]
 fn a_member_that_has_joined_it_archives_the_log_and_the_scans() {
     let host = Lone::new(Fixture::at_level(false, 12));
     let (folder, after) = (host.fixture_folder(), host.fixture().node.index());
@@ -114,7 +129,7 @@ fn a_member_that_has_joined_it_archives_the_log_and_the_scans() {
 
 /// The last entry of each history that was compared, and what was not read.
 #[derive(Default)]
-struct Seen(Vec<(Uuid, u64)>, Vec<String>);
+pub(super) struct Seen(Vec<(Uuid, u64)>, pub Vec<String>);
 
 impl Review for Seen {
     fn compare(&mut self, histories: Histories, _: &mut dyn std::io::Write) -> Result<(), BackupError> {

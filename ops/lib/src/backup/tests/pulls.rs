@@ -73,6 +73,15 @@ fn forged_backups_displace_nothing_and_a_cut_off_sets_them_aside() {
     assert_eq!((outcome.backups, outcome.set_aside.len(), outcome.problems), (vec![real.id], 1, vec![]));
     let restored = fixture.restore(Until::End, "out").unwrap();
     assert_eq!((restored.index, restored.digest, restored.erasures.len()), (index, digest, 0));
+
+    // What was set aside may have withdrawn access, so neither the plan nor the review may be silent.
+    let (clean, mut seen) = (fixture.folder(), super::lineages::Seen::default());
+    let plan = fixture.plan(&clean, Until::End, "reviewed");
+    let warnings = crate::backup::outlook::outlook(&plan, &NoObserver).unwrap().warnings;
+    crate::backup::restore::run(&plan, &NoObserver, true, Some(&mut seen)).unwrap();
+    for said in [warnings, seen.1] {
+        assert!(said.iter().any(|text| text.contains("has set aside")), "{said:?}");
+    }
 }
 
 #[test]
