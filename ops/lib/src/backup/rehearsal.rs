@@ -34,6 +34,8 @@ pub struct Receipt {
     /// The duration of the restore. Scans come back while the cluster serves, and do not count.
     pub seconds: f64,
     pub scans_read: u64,
+    /// The number of scans that were only seconds old, and had not reached the target.
+    pub scans_under_way: u64,
     pub error: Option<String>,
     /// True if a pull has brought the receipt from its copy, whose status has it too.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -76,14 +78,15 @@ pub fn rehearse(
         let seconds = began.elapsed().as_secs_f64();
         let (end, mut progress) =
             (DbSnapshot::open(&work.join(DATABASE))?.view(), Progress::new(observer, 0, Phase::Blobs));
-        let scans_read = files::verify::list_and_sample(folder, &end, identities, &mut progress)?.files;
+        let scans = files::verify::list_and_sample(folder, &end, identities, &mut progress)?;
         Ok(Receipt {
             backup,
             index,
             chain: hex::encode(chain),
             time_ms,
             seconds,
-            scans_read,
+            scans_read: scans.files,
+            scans_under_way: scans.under_way,
             ..Receipt::default()
         })
     };

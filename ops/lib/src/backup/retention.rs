@@ -50,9 +50,8 @@ pub fn expired(target: &Target, policy: &Policy, now_ms: i64) -> Result<Vec<Stri
     let latest = if clusters.len() > 1 { target.latest()? } else { return Ok(found) };
     for cluster in clusters.into_iter().filter(|cluster| latest.iter().all(|one| one.cluster != *cluster)) {
         let folder = target.folder(cluster);
-        let oldest = folder.backup_ids()?.first().and_then(|id| Manifest::load(&folder, id).ok());
-        if oldest.is_some_and(|oldest| {
-            usize::try_from((now_ms - oldest.time_ms) / 86_400_000).is_ok_and(|age| age > days + 31)
+        if oldest_ms(&folder)?.is_some_and(|oldest_ms| {
+            usize::try_from((now_ms - oldest_ms) / 86_400_000).is_ok_and(|age| age > days + 31)
         }) {
             found.push(format!(
                 "{} holds a former cluster's backups of over {days} days ago",
@@ -61,6 +60,22 @@ pub fn expired(target: &Target, policy: &Policy, now_ms: i64) -> Result<Vec<Stri
         }
     }
     Ok(found)
+}
+
+/// Returns the time of a folder's oldest backup, or of its first segment if the cluster was replaced before it had a backup.
+fn oldest_ms(folder: &Folder) -> Result<Option<i64>, BackupError> {
+    if let Some(id) = folder.backup_ids()?.first() {
+        return Ok(
+            Manifest::load(folder, id).map_or(Manifest::created_ms_of(id), |oldest| Some(oldest.time_ms))
+        );
+    }
+    for generation in archive::generations(folder)? {
+        if let Some(first) = archive::segments(folder, generation)?.first() {
+            let found = folder.medium().stat(&folder.archive(generation).join(first.text()))?;
+            return Ok(found.map(|found| found.modified_ms));
+        }
+    }
+    Ok(None)
 }
 
 /// Maps a date to a key that uniquely identifies its day, week or month.
@@ -113,7 +128,7 @@ impl Pruned {
     /// Says what stays although the policy would delete it.
     pub fn leftovers(&self) -> Option<String> {
         let needed = self.needed_by.map(|cluster| {
-            format!("nothing is pruned: the restored cluster {cluster} needs this, until it has a backup of its own")
+            format!("nothing is pruned: the restored cluster {cluster} needs this, until it has a backup of its own; if it will never run again, delete its folder")
         });
         needed.or_else(|| self.scans_held_by.as_ref().map(|why| format!("some scans are not pruned: {why}")))
     }

@@ -111,11 +111,15 @@ pub fn rehearse(args: &RehearseArgs, format: Format) -> Result<(), Failure> {
     match (format, &receipt.error) {
         (Format::Json, _) => output::line(&json!(receipt).to_string()),
         (Format::Table, None) => output::line(&format!(
-            "backup {} and its archive restored entry {} of {} in {:.0} s; all its scans are listed, and {} were read as a sample",
+            "backup {} and its archive restored entry {} of {} in {:.0} s; all its scans are listed{}, and {} were read as a sample",
             receipt.backup,
             receipt.index,
             format_time(receipt.time_ms),
             receipt.seconds,
+            match receipt.scans_under_way {
+                0 => String::new(),
+                count => format!(" except {count} of the last seconds, which have not reached the target"),
+            },
             receipt.scans_read
         )),
         (Format::Table, Some(_)) => {}

@@ -108,6 +108,21 @@ fn its_scrub_reads_the_backups_of_its_predecessor() {
 }
 
 #[test]
+fn it_expires_if_another_has_replaced_it_before_its_first_backup() {
+    let Family { mut fixture, old, new, .. } = family();
+    let restored = restore(&fixture.plan(&old, Until::End, "again"), &NoObserver).unwrap();
+    let data = fixture.root.join("again/1");
+    fixture.node = Node::open(&data, &data.join("db"));
+    fixture.take_in(&fixture.target.folder(restored.cluster), restored.generation);
+    let is_named = |days: i64| {
+        let now_ms = crate::backup::now_ms() + days * 86_400_000;
+        let expired = crate::backup::retention::expired(&fixture.target, &Policy::default(), now_ms).unwrap();
+        expired.iter().any(|text| text.contains(&new.cluster.to_string()))
+    };
+    assert!(!is_named(1) && is_named(500));
+}
+
+#[test]
 fn a_member_that_has_joined_it_archives_the_log_and_the_scans() {
     let host = Lone::new(Fixture::at_level(false, 12));
     let (folder, after) = (host.fixture_folder(), host.fixture().node.index());
