@@ -49,7 +49,9 @@
       ansible.builtin.command:
         argv: "{{ okno_ctl + ['--yes', 'level', 'raise'] }}"
       register: raised
-      changed_when: "'already' not in raised.stdout"
+      changed_when: raised.rc == 0 and 'already' not in raised.stdout
+      # An office server with an older program prevents it. The cluster works at its level, and the report says so.
+      failed_when: false
     - name: Say that the offices can work
       ansible.builtin.debug:
         msg: Okno serves {{ okno_url }} again. The scans and the standby follow.
@@ -113,6 +115,7 @@
   vars:
     left_out: "{{ groups['okno_standby'] | difference(ansible_play_hosts_all) }}"
     lost: "{{ hostvars[groups['okno_nodes'][0]].lost_files }}"
+    level_raise: "{{ hostvars[groups['okno_nodes'][0]].raised }}"
   tasks:
     - name: Look for former data
       ansible.builtin.shell: ls -d /var/lib/okno/lost+found/okno-before-* /var/lib/okno/*/lost+found/okno-before-* 2>/dev/null || true
@@ -130,6 +133,7 @@
         msg: >-
           {{ ['Cluster ' ~ record.plan.cluster ~ ' has the data up to ' ~ record.plan.time ~ '.']
           + record.notes
+          + (['The feature level is NOT raised. Remove the cause, and run `oknoctl level raise`: ' ~ level_raise.stderr] if level_raise.rc != 0 else [])
           + (['Run this playbook again when ' ~ left_out | join(', ') ~ ' can be reached.'] if left_out else [])
           + ['Renew your copy of ' ~ okno_topology ~ ' and ' ~ okno_dir ~ '/state, and run `' ~ okno_ctl | join(' ') ~ ' doctor`.'] }}
     - name: Record the end

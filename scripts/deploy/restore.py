@@ -22,6 +22,11 @@ NODES = ("n1", "n2", "n3")
 RESTORE = f"{PLAYBOOK}/restore.yml"
 UNTOUCHED = "No node was stopped and no data was changed"
 STANDBY = '\n[standby]\nnodes = [{ id = 11, host = "n11.okno.mfc.example" }]\n'
+# An `oknoctl` that answers as the cluster does while an office server runs an older program.
+REFUSE_TO_RAISE = """#!/bin/sh
+case "$*" in *"level raise") echo "office s: level 11" >&2; exit 3 ;; esac
+exec /usr/bin/oknoctl.real "$@"
+"""
 
 
 @dataclass(frozen=True)
@@ -214,7 +219,10 @@ class Restore(Story):
 
         for task in ("Put the restored data in its place", "Render it", "Wait for a leader", "Clear its data directory"):
             self.interrupt(self.moment, task)
+        self.operator.sh(f"cd /usr/bin && mv oknoctl oknoctl.real && echo {shlex.quote(REFUSE_TO_RAISE)} >oknoctl && chmod +x oknoctl")
         output = self.operator.sh(f"{RESTORE} {self.moment}")
+        self.operator.sh("mv /usr/bin/oknoctl.real /usr/bin/oknoctl")
+        assert "The feature level is NOT raised" in output and "office s: level 11" in output, output[-6000:]
         self.refuse(f"{RESTORE} {self.moment} -e confirm=true", "This restore is complete")
         assert self.restored_clusters() == {self.cluster()}
 

@@ -5,7 +5,7 @@ FUZZ_SECONDS ?= 600
 WALKS ?= 100
 CLIENTS := sh tests/clients/install.sh $(TOOLS)/package && $(TOOLS)/package/venv/bin/python -B tests/clients/extended.py $(BIN)
 # An outside server refuses requests that are signed at another time than its own.
-BUCKET_TESTS = env TEST_TIME=now $(NEXTEST) nextest run $(WORKSPACE) -E 'package(okno-bucket) | test(/(_|::)buckets?(_|::|$$)/)'
+BUCKET_TESTS = env TEST_TIME=now $(NEXTEST) nextest run $(WORKSPACE) -E 'package(okno-bucket) | test(/(_|::)buckets?(_|::|$$)/) | test(every_claimed_moment)'
 
 test-extended: check-manual chromium firefox check-bucket check-ceph check-vips check-asterisk check-dashboards check-stock-tools bench-clients check-packages check-deploy check-setup check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## the tests that need root, outside servers, other browsers or outside data
 	@$(if $(RELEASES),,echo "test-extended: RELEASES is not set, so check-released did not run")
