@@ -9,6 +9,7 @@ use crate::{
     failure::{Failure, Result},
     node_backend::NodeBackend,
 };
+use futures::{StreamExt, stream::FuturesUnordered};
 use okno_domain::entity::RefusalClass;
 use okno_storage::members::MemberChange;
 use std::{
@@ -74,22 +75,28 @@ pub async fn check(call: &NodeWrite, change: &MemberChange) -> Result<()> {
     }
     let until = call.context.deadline.min(Instant::now() + CATCH_UP);
     loop {
-        let mut counts = Vec::new();
-        for node in &nodes {
-            counts.push(peers::count(&call.node, *node));
+        let mut counts = FuturesUnordered::new();
+        for &node in &nodes {
+            counts.push(async move { (node, peers::count(&call.node, node).await) });
         }
-        let counts = futures::future::join_all(counts).await;
-        let behind: Vec<String> = (nodes.iter().zip(counts))
-            .filter_map(|(node, count)| match count {
-                Ok(count) if count.compared_index >= index => None,
-                Ok(count) if count.lacking > 0 => Some(format!("node {node} lacks {} files", count.lacking)),
-                Ok(_) => Some(format!("node {node} is still fetching or comparing its files")),
-                Err(_) => Some(format!("node {node} does not say which files it has")),
-            })
-            .collect();
-        if nodes.len() - behind.len() >= needed {
+        // A silent member must not hold up a change for which the others suffice.
+        let (mut complete, mut behind) = (0, Vec::new());
+        while complete < needed
+            && let Some((node, count)) = counts.next().await
+        {
+            match count {
+                Ok(count) if count.compared_index >= index => complete += 1,
+                Ok(count) if count.lacking > 0 => {
+                    behind.push(format!("node {node} lacks {} files", count.lacking))
+                }
+                Ok(_) => behind.push(format!("node {node} is still fetching or comparing its files")),
+                Err(_) => behind.push(format!("node {node} does not say which files it has")),
+            }
+        }
+        if complete == needed {
             return Ok(());
         }
+        behind.sort();
         if Instant::now() + RETRY_INTERVAL >= until {
             let text = format!("{}; see `oknoctl file status`", behind.join("; "));
             return Err(Failure::refused(

@@ -33,6 +33,8 @@ const CONNECTION_WINDOW: u32 = 4 * 1024 * 1024;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The time that a member gets to fetch a file, plus one second per MiB.
 const REPLICATE_TIMEOUT: Duration = Duration::from_secs(40);
+/// The time that a member gets to count its files, including the time to connect.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// This node's connections to other members for bulk transfers, apart from those of Raft.
 pub struct PeerConnections {
@@ -216,10 +218,14 @@ pub async fn count(backend: &Arc<NodeBackend>, node: u64) -> Result<wire::CountF
     }
     let caller = backend.clone();
     let call = async move {
-        let mut request = Request::new(wire::CountFilesRequest { cluster_id: cluster_id(&caller) });
-        request.set_timeout(Duration::from_secs(2));
+        let request = wire::CountFilesRequest { cluster_id: cluster_id(&caller) };
         let counted = async { client(&caller, node).await?.count_files(request).await };
-        counted.await.map(Response::into_inner).map_err(|status| peer_failure(node, &status))
+        let silent = |_| unavailable(format!("node {node} does not answer"));
+        timeout(COUNT_TIMEOUT, counted)
+            .await
+            .map_err(silent)?
+            .map(Response::into_inner)
+            .map_err(|status| peer_failure(node, &status))
     };
     backend.files.detached(call).await
 }

@@ -133,9 +133,10 @@ impl Uploads {
         self.done.insert(name, (request.clone(), outcome, Instant::now()));
     }
 
-    fn outcome(&self, name: &UploadKey, request: &v1::FinishUploadRequest) -> Option<Outcome> {
+    /// Returns an upload's outcome and its age.
+    fn outcome(&self, name: &UploadKey, request: &v1::FinishUploadRequest) -> Option<(Outcome, Duration)> {
         let (original, outcome, at) = self.done.get(name)?;
-        (original == request && at.elapsed() < OUTCOME_TTL).then(|| outcome.clone())
+        (original == request && at.elapsed() < OUTCOME_TTL).then(|| (outcome.clone(), at.elapsed()))
     }
 }
 
@@ -193,6 +194,11 @@ fn is_from_office(context: &CallContext) -> bool {
 
 fn in_progress() -> Failure {
     Failure::not_applied("FILE_IN_WORK", Duration::from_millis(100), "the file is being checked and copied")
+}
+
+/// A client stays with the node that has its bytes, also during an election. This answer sends it to another.
+fn cut_off() -> Failure {
+    unavailable("this node is cut off from the others")
 }
 
 impl BlobStore {
@@ -325,7 +331,10 @@ impl Backend {
             }
         }
         let node = NodeBackend::of(self).ok_or_else(super::known::not_here)?;
-        Ok(Replicated { holders: peers::replicate(&node, id, file.size).await?, file, began })
+        tokio::select! {
+            holders = peers::replicate(&node, id, file.size) => Ok(Replicated { holders: holders?, file, began }),
+            _ = self.platform.leader_lost() => Err(cut_off()),
+        }
     }
 
     async fn commit_file(&self, deadline: Instant, replicated: &Replicated, reader: Reader) -> Result<u64> {
@@ -633,9 +642,11 @@ impl Call {
     ) -> Result<Replicated> {
         let blobs = &self.files;
         let note = |outcome| blobs.uploads.lock().record_outcome(name, request, outcome);
-        let before = blobs.uploads.lock().outcome(&name, request);
+        let (before, age) = blobs.uploads.lock().outcome(&name, request).unzip();
+        let is_leaderless = NodeBackend::of(&self.backend).is_some_and(|node| node.leader().is_none());
         let file = match before {
             Some(Outcome::Refused(failure)) => return Err(failure),
+            Some(_) if is_leaderless && age > Some(self.platform.limits().exchange) => return Err(cut_off()),
             Some(Outcome::Replicated(replicated))
                 if replicated.began.elapsed() < blobs.pin_duration() / 4 =>
             {
@@ -650,7 +661,11 @@ impl Call {
                     self.recognise(&whole, request).await
                 };
                 match recognised {
-                    Ok(file) => blobs.store_locally(whole).await.map(|()| file)?,
+                    Ok(file) => {
+                        blobs.store_locally(whole).await?;
+                        note(Outcome::Stored(file.clone()));
+                        file
+                    }
                     Err(failure @ Failure::Refused(_)) => {
                         blobs.with_store(move |files| files.forget_partial(&name)).await?;
                         note(Outcome::Refused(failure.clone()));
@@ -660,7 +675,6 @@ impl Call {
                 }
             }
         };
-        note(Outcome::Stored(file.clone()));
         let replicated = self.replicate(file).await?;
         note(Outcome::Replicated(replicated.clone()));
         Ok(replicated)

@@ -325,11 +325,11 @@ async fn replicas_are_repaired_orphans_deleted_and_under_replicating_removals_re
     let here = cluster.desk_at(leader, "operator", people::OFFICER);
 
     // Without a quorum there is no commit: the file stays an orphan.
-    cluster.kill(away);
-    cluster.kill(third);
     let small = text_file(9, 1_000);
     piece(&here, &upload("orphan", &small), 0, &small).await.unwrap();
     piece(&here, &upload("left", &small), 0, &small[..10]).await.unwrap();
+    cluster.kill(away);
+    cluster.kill(third);
     let once = CallOptions { once: true, ..CallOptions::default() };
     eventually("too few take the file", PATIENCE, async || {
         let reason = reason(here.client.call_with(finish(&upload("orphan", &small)), once).await);

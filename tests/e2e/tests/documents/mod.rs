@@ -5,6 +5,7 @@ mod bucket;
 mod case_scans;
 mod complete_scans;
 mod complex;
+mod cut_off;
 pub mod files;
 mod forms;
 mod handover;

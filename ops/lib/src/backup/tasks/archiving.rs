@@ -24,6 +24,12 @@ const MOMENTS_MAX: usize = 1_024;
 pub(super) struct Turns([u64; 2]);
 
 impl Turns {
+    /// What a node has applied at its start is overdue at once. Otherwise nodes that restart every few seconds would never
+    /// stand in.
+    pub(super) fn after_start(applied: u64) -> Self {
+        Self([applied; 2])
+    }
+
     /// Begins a turn. Returns the index that another node should have archived by now.
     pub(super) fn overdue(&mut self, applied: u64) -> u64 {
         let [older, newer] = self.0;
@@ -81,9 +87,11 @@ impl Unarchived {
 impl<N: Node> BackupTasks<N> {
     /// Archives the log until stopped.
     pub fn run_archive(&self) {
-        let mut task = LogTask::default();
-        while self.settings.archive && self.pause(Task::Log, self.settings.archive_every) {
+        let mut task = LogTask { turns: Turns::after_start(self.node.applied()), ..LogTask::default() };
+        let mut pause = Duration::ZERO;
+        while self.settings.archive && self.pause(Task::Log, pause) {
             self.archive_turn(&mut task, &crate::backup::NoObserver);
+            pause = self.settings.archive_every;
         }
     }
 

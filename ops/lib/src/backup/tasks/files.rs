@@ -38,7 +38,7 @@ impl<N: Node> BackupTasks<N> {
     /// Archives new files until stopped.
     pub fn run_file_archive(&self) {
         throttle::lower_priority();
-        let mut task = FilesTask::default();
+        let mut task = FilesTask { turns: Turns::after_start(self.node.applied()), ..FilesTask::default() };
         while self.settings.archive && self.pause(Task::Files, self.settings.archive_every) {
             self.files_turn(&mut task, &NoObserver);
         }
