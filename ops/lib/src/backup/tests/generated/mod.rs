@@ -52,6 +52,8 @@ struct World {
     is_reverted: bool,
     /// True if bytes were changed since the last scrub.
     needs_scrub: bool,
+    /// True once a step may have cost the target a scan, or a list of scans that a copy needs.
+    has_lost_scans: bool,
     restores: usize,
 }
 

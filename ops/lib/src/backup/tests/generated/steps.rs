@@ -126,6 +126,7 @@ impl World {
             snapshot: None,
             is_reverted: false,
             needs_scrub: false,
+            has_lost_scans: false,
             restores: 0,
         };
         if is_encrypted {
@@ -364,6 +365,10 @@ impl World {
             return Ok(());
         }
         let newest_moment = || Inventory::of(&copy).unwrap().spans().pop();
+        // No pull can bring the scans and lists that the source has lost, and the copy rightly names them.
+        let named = || scrub(&copy, 0, &NoObserver).unwrap().named;
+        let mut lacking = if self.has_lost_scans { named() } else { Vec::new() };
+        lacking.retain(|text| text.contains("/files/") || text.contains("the list of the scans"));
         let before = newest_moment();
         if choice.is_multiple_of(2) {
             fs::remove_file(&twin).unwrap();
@@ -372,7 +377,7 @@ impl World {
             scrub(&copy, 0, &NoObserver).unwrap();
         }
         self.pull()?;
-        let is_healed = newest_moment() == before && scrub(&copy, 0, &NoObserver).unwrap().damaged == 0;
+        let is_healed = newest_moment() == before && named().iter().all(|text| lacking.contains(text));
         ensure(is_healed, || format!("the copy does not heal {}", twin.display()))
     }
 
@@ -398,6 +403,9 @@ impl World {
     pub fn take(&mut self, step: Step, choice: usize) -> Verdict {
         let (folder, root) = (self.folder(), self.host.fixture().root.clone());
         let medium = folder.medium();
+        // A backup replaces the lists before it, so a copy that cannot take that backup lacks them too.
+        self.has_lost_scans |=
+            matches!(step, Step::DeleteScan | Step::BreakManifest | Step::DeleteObject | Step::FlipObject);
         match step {
             // These need a file system, or file times that are finer than a bucket's seconds.
             Step::AddForeignFiles
