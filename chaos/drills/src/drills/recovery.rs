@@ -160,6 +160,7 @@ async fn destroyed(bench: &mut Bench) {
 
     let fault = bench.fault("the backups are overwritten and deleted");
     bench.waive(fault, &[Promise::Archive], "the target has no backup");
+    bench.leave_alarm("BACKUP_GAP", "it says for a day that the backups had vanished");
     let files =
         walkdir::WalkDir::new(&folder).into_iter().flatten().filter(|entry| entry.file_type().is_file());
     let overwritten = files.filter(|file| std::fs::write(file.path(), "ransom").is_ok()).count();

@@ -304,9 +304,13 @@ fn a_small_file_among_ten_million_costs_few_bytes() {
         format!("{lines}{}\n", hex::encode(Sha256::digest(&lines))),
     )
     .unwrap();
+    // An archiver reads each index once when it starts, to find the files that the target lacks.
+    let mut archiver = FileArchiver::default();
+    fixture.follow(&mut archiver, 1);
     let text = texts.next().unwrap();
     let (id, before) = (fixture.node.upload(&text), traffic());
-    assert_eq!(fixture.follow(&mut FileArchiver::default(), 1), fixture.node.index());
+    // In so many turns, it comes to every partition again.
+    assert_eq!(fixture.follow(&mut archiver, 256), fixture.node.index());
     let [read, written] = [0, 1].map(|at| traffic()[at] - before[at]);
     println!("{read} bytes were read, and {written} written");
     assert!(read < 64_000 && written < 64_000);
