@@ -173,6 +173,8 @@ fn database_options(options: &RocksOptions) -> Options {
     db.set_max_background_jobs(options.section.background_jobs.max(1).into());
     db.set_max_subcompactions(1);
     db.set_max_open_files(options.max_open_files);
+    // With that limit, RocksDB opens only 16 tables at the start. By default, it starts 15 threads per family for them.
+    db.set_max_file_opening_threads(1);
     db.set_bytes_per_sync(BYTES_PER_SYNC);
     db.set_keep_log_file_num(INFO_LOGS);
     db.set_max_log_file_size(INFO_LOG_BYTES);
