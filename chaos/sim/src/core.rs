@@ -228,6 +228,15 @@ impl Core {
         }
     }
 
+    /// Takes the result of a state machine's `validate`. A node with damaged data need not be consistent.
+    pub fn watch_valid(&mut self, node: usize, part: &str, validity: Result<(), String>) {
+        if let Err(broken) = validity
+            && !self.damaged[node]
+        {
+            self.watch.violation(Invariant::CoreValid, format!("node {}, {part}: {broken}", node + 1));
+        }
+    }
+
     pub fn watch_differs(&mut self, node: usize, what: &str, index: u64) {
         if !self.damaged.get(node).copied().unwrap_or(false) {
             let detail = format!("sound node {}'s {what} at {index} differs from the majority's", node + 1);

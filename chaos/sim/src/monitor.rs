@@ -434,6 +434,7 @@ impl Monitor {
             Invariant::QuorumServes | Invariant::HealthTrue if self.lasting => {
                 Some("every node was called under lasting faults".into())
             }
+            Invariant::CoreValid => Some("every turn was validated".into()),
             Invariant::StopsWhenWrong => Some("no sound node stopped, no damaged one served".into()),
             Invariant::LevelFirst => Some(format!("{} entries in forms their level allows", self.rows.len())),
             Invariant::NeighboursUnharmed => Some("no panic ended a process".into()),

@@ -16,7 +16,10 @@ use crate::{
     api::{Lane, NotApplied, Proposal, ProposalOutcome, Unknown},
     settings::APPEND_BYTES_MAX,
 };
-use okno_storage::mutants::{self, Mutant};
+use okno_storage::{
+    mutants::{self, Mutant},
+    validate::{Validity, require},
+};
 use raft::eraftpb::Entry;
 use std::collections::BTreeMap;
 
@@ -52,6 +55,21 @@ impl Proposals {
 }
 
 impl Driver {
+    pub(super) fn validate_proposals(&self) -> Validity {
+        let Some((term, _)) = self.leading else {
+            return require(self.proposals.queued.is_empty(), "only a leader holds proposals");
+        };
+        let mut previous = BTreeMap::new();
+        for proposal in &self.proposals.queued {
+            require(proposal.term == term, "a proposal is of the leader's term")?;
+            let follows =
+                previous.insert(proposal.lane, proposal.seq).is_none_or(|seq| seq + 1 == proposal.seq);
+            require(follows, "a lane's proposals wait in order and without gaps")?;
+        }
+        let in_log = self.proposals.lanes.values().all(|lane| lane.last_index <= self.last_index());
+        require(in_log, "a lane's last index is in the log")
+    }
+
     pub(super) fn propose(&mut self, proposals: Vec<Proposal>, fx: &mut Effects) {
         for proposal in proposals {
             match self.admit(&proposal) {

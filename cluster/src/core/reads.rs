@@ -18,7 +18,10 @@ use crate::{
     limits::ms,
     settings::READ_ROUNDS_MAX,
 };
-use okno_storage::mutants::{self, Mutant};
+use okno_storage::{
+    mutants::{self, Mutant},
+    validate::{Validity, require},
+};
 use raft::eraftpb::{Message, MessageType};
 use std::collections::VecDeque;
 
@@ -77,6 +80,17 @@ impl Reads {
 }
 
 impl Driver {
+    pub(super) fn validate_reads(&self) -> Validity {
+        let Reads { waiting, rounds, .. } = &self.reads;
+        require(
+            rounds.iter().is_sorted_by(|a, b| a.context < b.context),
+            "no ReadIndex context is used twice",
+        )?;
+        let mut pending = rounds.iter().flat_map(|round| &round.requests).chain(waiting);
+        let has_check = pending.any(|read| matches!(read.id, ReadId::Shard { .. }));
+        require(!has_check || self.leading.is_some(), "only a leader holds a shard's check of leadership")
+    }
+
     pub(super) fn read(&mut self, request: ReadRequest, fx: &mut Effects) {
         if matches!(request.id, ReadId::Shard { .. }) && self.leading.is_none() {
             fx.reads_failed.push((request, ReadError::NotLeader));

@@ -293,6 +293,7 @@ impl World {
         let now = self.now_ms;
         let Some(live) = self.live_mut(id).filter(|live| !live.closed) else { return };
         let fx = live.driver.on(events, now);
+        assert_eq!(live.driver.validate(), Ok(()), "node {id}");
         self.perform(id, fx);
     }
 

@@ -152,6 +152,7 @@ impl World {
         let now = self.now_ms;
         let Some(driver) = self.nodes.get_mut(&id).and_then(|n| n.driver.as_mut()) else { return };
         let fx = driver.on(events, now);
+        assert_eq!(driver.validate(), Ok(()), "node {id}");
         self.perform(id, fx);
     }
 

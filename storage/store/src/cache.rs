@@ -9,7 +9,8 @@ use crate::{
     engine::{Cf, Read},
     error::StorageError,
     keys,
-    rows::Head,
+    rows::{self, Head},
+    validate::{Validity, require},
 };
 use ahash::RandomState;
 use lru::LruCache;
@@ -237,6 +238,32 @@ impl ApplyCaches {
             timers: KeyCache::new(),
             quarantines: Quarantines::load(read)?,
         })
+    }
+
+    /// Compares the caches with the store. Of the heads, it takes those that were used last.
+    pub fn validate(&self, read: &dyn Read) -> Validity {
+        const HEADS: usize = 16;
+        let unread = |error: StorageError| error.to_string();
+        for (entity, cached) in self.heads.cache.iter().take(HEADS) {
+            let stored = match read.get(Cf::Entity, &keys::root(entity)).map_err(unread)? {
+                Some(row) => rows::parse_root(&row).map_err(unread)?.0,
+                None => Head::default(),
+            };
+            require(stored == *cached, "a cached head is the stored one")?;
+        }
+        for (family, known) in [(Cf::Outbox, &self.outbox), (Cf::Timer, &self.timers)] {
+            for (key, ()) in &known.0.cache {
+                require(
+                    read.get(family, key).map_err(unread)?.is_some(),
+                    "a cached message or timer is stored",
+                )?;
+            }
+        }
+        let stored = Quarantines::load(read).map_err(unread)?;
+        require(
+            !self.quarantines.complete || self.quarantines.set == stored.set,
+            "the cached quarantines are the stored ones",
+        )
     }
 }
 

@@ -44,6 +44,7 @@ pub mod share;
 pub mod slot;
 pub mod snapshot;
 pub mod state;
+pub mod validate;
 mod view;
 
 pub use apply::chain_step;

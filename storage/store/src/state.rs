@@ -19,6 +19,7 @@ use crate::{
     members::{MemberChange, MemberRefusal, Members},
     mutants::{self, Mutant},
     rows::{self, MarkV1},
+    validate::{Validity, require},
     view,
 };
 use bytes::Bytes;
@@ -342,6 +343,26 @@ impl StateStore {
         apply::update_caches(overlay, self.position.time_ms, &mut self.caches, &self.shared.requests);
         self.publish();
         Ok(())
+    }
+
+    /// Checks the invariant of this type.
+    pub fn validate(&self) -> Validity {
+        if self.held.is_some() {
+            return Ok(());
+        }
+        let (engine, unread) = (&*self.shared.engine, |error: StorageError| error.to_string());
+        let stored = self.shared.genesis.position(engine).map_err(unread)?;
+        require(stored == self.position, "the applied position is the stored one")?;
+        require(stored.index <= stored.commit, "only committed entries are applied")?;
+        require(
+            self.reader().applied() == (stored.index, stored.time_ms),
+            "readers see the stored position",
+        )?;
+        require(
+            self.shared.level.load(Ordering::Acquire) == view::level(engine).map_err(unread)?,
+            "readers see the stored feature level",
+        )?;
+        self.caches.validate(engine)
     }
 
     /// Returns the member table as of the last write.

@@ -13,8 +13,10 @@
 
 mod propose;
 mod replay;
+mod validate;
 
 pub use propose::principal_text;
+pub use validate::CellHistory;
 
 use crate::{
     call::{self, Cause},

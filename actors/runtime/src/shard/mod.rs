@@ -26,6 +26,7 @@ pub use calls::{REQUEST_ID_EXPIRED, check_request_id, request_time_ms};
 mod lifecycle;
 mod turn;
 pub use turn::{Host, turn};
+mod validate;
 
 use crate::{
     call::{Answer, Cause},

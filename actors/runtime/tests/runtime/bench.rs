@@ -75,6 +75,7 @@ pub fn call(entity: &EntityRef, origin: Origin, request: uuid::Uuid, command: An
 pub struct Bench<E: Registered> {
     pub store: StateStore,
     pub cell: Cell<E>,
+    pub history: okno_runtime::cell::CellHistory,
     pub this: EntityRef,
     pub env: CellEnv,
     pub now_ms: i64,
@@ -92,7 +93,15 @@ impl<E: Registered> Bench<E> {
         store.apply(&[entry(1, 1, first)], 1).expect("applies");
         let this = EntityRef { kind: E::KIND, id: id.into() };
         let cell = cell_of::<E>(&store.reader().view(), this.clone(), 1).expect("readable").expect("usable");
-        Self { store, cell, this, env: env(level), now_ms: START_MS, requests: 1_000 }
+        Self {
+            store,
+            cell,
+            history: Default::default(),
+            this,
+            env: env(level),
+            now_ms: START_MS,
+            requests: 1_000,
+        }
     }
 
     pub fn run(&mut self, origin: Origin, command: AnyCommand) -> CellOutput {
@@ -103,7 +112,13 @@ impl<E: Registered> Bench<E> {
 
     pub fn run_as(&mut self, origin: Origin, command: AnyCommand, request: uuid::Uuid) -> CellOutput {
         let work = call(&self.this, origin, request, command);
-        self.cell.handle(&CellInput { work, stamp_ms: self.now_ms, commit_refusal: false }, &self.env)
+        self.handle(&CellInput { work, stamp_ms: self.now_ms, commit_refusal: false })
+    }
+
+    pub fn handle(&mut self, input: &CellInput) -> CellOutput {
+        let output = self.cell.handle(input, &self.env);
+        assert_eq!(self.history.validate(input, &output), Ok(()));
+        output
     }
 
     /// Applies a proposed commit to the store and asserts that it took effect.

@@ -42,7 +42,7 @@ impl Script {
     fn handle(&mut self, work: Work, attempt: u32) -> String {
         let input =
             CellInput { work: Arc::new(work), stamp_ms: self.bench.now_ms, commit_refusal: attempt > 1 };
-        let output = self.bench.cell.handle(&input, &self.bench.env);
+        let output = self.bench.handle(&input);
         let mut out = String::new();
         match output {
             CellOutput::Proposed { seq, data, reply } => {
@@ -203,6 +203,7 @@ impl Runner for Script {
                 let view = self.bench.store.reader().view();
                 self.proposed.clear();
                 self.bench.cell = cell_of::<Probe>(&view, self.bench.this.clone(), 1)??;
+                self.bench.history = Default::default();
                 let state = self.bench.cell.state();
                 let timers = view.timers(None, i64::MAX, 100)?;
                 let mut out = format!(

@@ -90,6 +90,7 @@ impl Script {
         let mut fx = Vec::new();
         self.shard.on(input, self.now, &self.env, &mut fx);
         self.shard.end_turn(self.now, &self.env, &mut fx);
+        assert_eq!(self.shard.validate(), Ok(()));
         let mut out = String::new();
         for effect in fx {
             self.show(effect, &mut out);

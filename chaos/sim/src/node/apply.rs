@@ -153,6 +153,7 @@ impl Process {
 
     /// Announces an applied slice to listeners, waiters and raft, in that order.
     fn applied_slice(&mut self, w: &mut Core, slice: &AppliedSlice) -> Result<(), StorageError> {
+        w.watch_valid(self.ix, "apply", self.state.validate());
         if !self.founded {
             let record = self.identity.record();
             let joined = record.later.joined && record.pins.is_empty();

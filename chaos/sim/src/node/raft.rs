@@ -207,6 +207,7 @@ impl Process {
         let mut shell = RaftShell { live: self, w };
         match catch_unwind(AssertUnwindSafe(|| part(&mut turns, &mut shell))) {
             Ok(Ok(append)) => {
+                w.watch_valid(self.ix, "the driver", turns.driver.validate());
                 self.turns = Some(turns);
                 if let Some(append) = append {
                     self.raft.appends += 1;

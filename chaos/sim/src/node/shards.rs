@@ -16,7 +16,7 @@ use okno_cluster::{
 };
 use okno_runtime::{
     call::Answer,
-    cell::{AnyCell, CellEnv, CellInput, CellOutput},
+    cell::{AnyCell, CellEnv, CellHistory, CellInput, CellOutput},
     load::{CellFactory, Loaded, StorageCells},
     shard::{self, Effect, Input, LoadedAs, Shard, ShardEnv, ShardSettings},
     timers,
@@ -103,6 +103,7 @@ enum Mail {
 
 struct EntityActor {
     cell: Box<dyn AnyCell>,
+    history: CellHistory,
     mailbox: VecDeque<Mail>,
     domain: bool,
 }
@@ -279,6 +280,7 @@ impl Process {
         let mut shell = ShardShell { live: self, w, shard, core };
         shard::turn(&mut shell, role, inputs, now, &env);
         let core = shell.core;
+        w.watch_valid(self.ix, "a shard", core.validate());
         if let Some(stamp) = env.stamped.0.get() {
             self.check_stamp(w, env.clock_status, stamp);
         }
@@ -345,7 +347,8 @@ impl Process {
                 } else {
                     cell
                 };
-                let actor = EntityActor { cell, mailbox: VecDeque::new(), domain };
+                let actor =
+                    EntityActor { cell, history: CellHistory::default(), mailbox: VecDeque::new(), domain };
                 self.shards[shard].actors.insert(activation, actor);
                 LoadedAs::Ready
             }
@@ -378,6 +381,7 @@ impl Process {
             Some(Mail::Decide(_)) if actor.domain && Panics::take(&self.panics.actors) => true,
             Some(Mail::Decide(input)) => {
                 let output = actor.cell.handle(&input, &self.env);
+                w.watch_valid(self.ix, "a cell", actor.history.validate(&input, &output));
                 let more = !actor.mailbox.is_empty();
                 self.input(w, shard, Input::Output { activation, output });
                 if more {

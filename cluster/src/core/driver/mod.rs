@@ -14,6 +14,7 @@
 
 mod ready;
 mod recover;
+mod validate;
 
 pub use ready::election_timeout;
 pub use recover::{RecoverError, recover};

@@ -216,7 +216,7 @@ impl Driver {
         }
     }
 
-    fn current_role(&self) -> RoleState {
+    pub(super) fn current_role(&self) -> RoleState {
         let raft = &self.node.raft;
         let role = match raft.state {
             StateRole::Leader => Role::Leader {
