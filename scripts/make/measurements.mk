@@ -28,6 +28,10 @@ measure-bucket: dist-measure ## measure opening scans and replacing a member wit
 	@sh scripts/setup.sh extended
 	sh scripts/with-seaweedfs.sh $(TOOLS)/seaweedfs $(DIST)/measure bucket
 
+measure-recovery-point: setup-drills build ## measure what a restore lacks while a node has a fault, on a directory and on SeaweedFS (as root)
+	@sh scripts/setup.sh extended
+	sh scripts/with-seaweedfs.sh $(TOOLS)/seaweedfs $(BIN)/measure recovery-point
+
 measure-queues: dist-measure ## measure queues, boards, channels and timers: 40 minutes on an idle host
 	sh scripts/measure-queues-channels.sh $(DIST)
 
@@ -38,4 +42,4 @@ measure-office: dist-measure ## measure an office on a slow or broken link: 15 m
 	$(DIST)/measure office
 
 .PHONY: dist-node dist-measure bench bench-growth bench-day measure-operations measure-standby measure-bucket \
-	measure-queues measure-lists measure-office
+	measure-recovery-point measure-queues measure-lists measure-office

@@ -14,7 +14,8 @@ use std::net::Ipv4Addr;
 const BRIDGE: &str = "okno-br";
 /// A private /24 range that is unlikely to be in use. A node's id is its host number.
 const NETWORK: [u8; 3] = [10, 213, 77];
-const BRIDGE_HOST: u8 = 254;
+/// The address at which the nodes reach this host.
+pub const BRIDGE_ADDRESS: Ipv4Addr = Ipv4Addr::new(NETWORK[0], NETWORK[1], NETWORK[2], 254);
 /// The limit on node ids, far above any cluster's size.
 const NODES_MAX: u64 = 32;
 
@@ -49,9 +50,8 @@ impl Lab {
             move || remove(&owned)
         });
         let ip = |line: &str| tools::run("ip", line.split_whitespace());
-        let [a, b, c] = NETWORK;
         ip(&format!("link add {BRIDGE} type bridge"));
-        ip(&format!("addr add {a}.{b}.{c}.{BRIDGE_HOST}/24 dev {BRIDGE}"));
+        ip(&format!("addr add {BRIDGE_ADDRESS}/24 dev {BRIDGE}"));
         ip(&format!("link set {BRIDGE} up"));
         for node in nodes {
             let (name, outside, inside) = (namespace(*node), outer(*node), format!("okno-w{node}"));

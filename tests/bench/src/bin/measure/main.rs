@@ -32,6 +32,7 @@
 //! - `measure document [PAGES]`: the time to the first and the last thumbnail of an uploaded colour scan (20).
 //! - `measure channel [MESSAGES]`: messages per second of one channel with eight connectors (10,000).
 //! - `measure restore-files [MEGABYTES]`: the return of files after the loss of all hosts (2,000).
+//! - `measure recovery-point`: what a restore lacks while the archiving node is cut off, frozen, removed or quarantined.
 //! - `measure bucket [MEGABYTES]`: opening files and replacing a member with files in a bucket (2,000).
 //! - `measure standby [CASES]`: the loss of a site under load (1,000,000).
 //! - `measure smev [MESSAGES] [BACKLOG]`: round trips of signed requests through one connector (6,000);
@@ -57,6 +58,7 @@ mod mains;
 mod maintenance;
 mod office;
 mod pages;
+mod recovery_point;
 mod reports;
 mod restore;
 mod restore_files;
@@ -91,8 +93,8 @@ const OPENERS: usize = 128;
 
 /// The targets that are a limit on one figure: the measurement, the figure's name and its greatest value.
 const LIMITS: [(&str, &str, f64); 16] = [
-    ("failover", "median_ms", 1_500.0),
-    ("failover", "worst_ms", 3_000.0),
+    ("failover", "median_ms", 100.0),
+    ("failover", "worst_ms", 250.0),
     ("restart", "ready_after_clean_stop_ms", 10_000.0),
     ("restart", "ready_after_kill_ms", 10_000.0),
     ("transfer", "calls_failed", 0.0),
@@ -138,6 +140,7 @@ fn main() -> ExitCode {
         "document" => runtime.block_on(document::measure(u32::try_from(small(number, 20)).unwrap_or(20))),
         "channel" => runtime.block_on(channel::measure(small(number, 10_000))),
         "restore-files" => runtime.block_on(restore_files::measure(files)),
+        "recovery-point" => runtime.block_on(recovery_point::measure()),
         "bucket" => runtime.block_on(bucket::measure(files)),
         "standby" => runtime.block_on(standby::measure(small(number, 1_000_000))),
         "file-start" => runtime.block_on(file_start::measure(number.unwrap_or(300))),
@@ -186,7 +189,7 @@ fn usage(problem: &str) -> ExitCode {
          residency [CASES] | restart [CASES] | boards [WATCHERS] | pages [PAGES] | link | timers [TIMERS] | \
          calendar [CASES] | scans [OFFICERS] | reports [SECONDS] | smev [MESSAGES] [BACKLOG] | \
          erasure [CASES] | import [CASES] | intake [CASES] | document [PAGES] | channel [MESSAGES] | \
-         restore-files [MEGABYTES] | bucket [MEGABYTES] | standby [CASES] | \
+         restore-files [MEGABYTES] | recovery-point | bucket [MEGABYTES] | standby [CASES] | \
          archive [CASES] [MIB] | strangers [CONNECTIONS] | office [all|break|first|day|pages|days] [PERCENT]"
     );
     ExitCode::from(2)
