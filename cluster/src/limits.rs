@@ -9,12 +9,16 @@ const UNIT_MIN: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
+    /// The time for which the candidates of an early election are ranked. A starting node listens as long for a leader.
+    pub ranking: Duration,
     /// An unconfirmed ReadIndex is repeated after this time, since raft may have dropped it. A late answer still counts.
     pub read_round: Duration,
     /// A member whose sync and round trip take longer cannot be relied on in an election.
     pub vote: Duration,
     /// An append that takes longer makes a leader hand over at once.
     pub disk_slow: Duration,
+    /// A connection ends once its data has been unacknowledged for this long, so that a new one can replace it.
+    pub unacknowledged: Duration,
     /// One exchange with other members: a confirmation of leadership, a report, or a leadership transfer.
     pub exchange: Duration,
     /// A call waits this long for a leader. It covers an election with one lost round.
@@ -33,9 +37,11 @@ impl Limits {
     pub fn of(raft: &RaftSection) -> Self {
         let unit = raft.election_min.max(raft.election_max / 2).max(UNIT_MIN);
         Self {
+            ranking: unit * 2 / 5,
             read_round: unit / 2,
             vote: unit,
             disk_slow: unit * 2,
+            unacknowledged: unit * 2,
             exchange: unit * 4,
             leader_wait: unit * 8,
             command: unit * 10,

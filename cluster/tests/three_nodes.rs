@@ -3,7 +3,7 @@
 #![allow(clippy::disallowed_methods, reason = "whole nodes run in real time")]
 
 use crate::support::{
-    Disk, TIMEOUT, TestNode, commit, eventually, init, init_one, lane, leader, marker, proposal,
+    Disk, TIMEOUT, TestNode, commit, eventually, init, init_one, lane, leader, marker, proposal, settings,
 };
 use bytes::Bytes;
 use okno_cluster::{
@@ -155,6 +155,21 @@ async fn founds_orders_reads_forwards_and_hands_over() {
         assert!(n.fatal.0.lock().is_empty());
         n.stop().await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_quarantined_leader_is_replaced_in_one_term_and_before_the_election_timeout() {
+    let (_disks, mut nodes) = three().await;
+    let closing = nodes.remove(lead(&nodes).await);
+    let (term, id) = (closing.handle.role().term, closing.handle.status().node_id);
+    let follows = |node: &TestNode| node.handle.role().role == Role::Follower { leader: Some(id) };
+    eventually("both follow", || nodes.iter().all(follows)).await;
+
+    let began = Instant::now();
+    closing.handle.quarantine("staged", "none");
+    let successor = lead(&nodes).await;
+    assert!(began.elapsed() < settings().raft.election_min * 3 / 4, "{:?}", began.elapsed());
+    assert_eq!(nodes[successor].handle.role().term, term + 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -103,6 +103,11 @@ impl RetryState {
         Step::Again { pause_ms }
     }
 
+    /// Records that this node's role has changed, so that the pauses start short again.
+    pub const fn on_role_change(&mut self) {
+        self.pauses = 0;
+    }
+
     /// Returns the result of a call whose deadline passed between attempts. It reports the cause that delayed
     /// the call.
     pub fn expired(&self) -> Answer {
@@ -138,6 +143,12 @@ pub fn destination(role: Role, is_open: impl FnOnce() -> bool) -> Result<Destina
             Err(Answer::NotApplied(Cause::NoLeader))
         }
     }
+}
+
+/// Returns true if a forwarded call should wait here. Followers forward as soon as they hear a new leader, which is
+/// ready only after its first commit.
+pub const fn is_about_to_lead(role: Role) -> bool {
+    matches!(role, Role::Leader { ready: false })
 }
 
 /// Returns true if a node other than `former` is known to lead, so that waiting for a response from `former`

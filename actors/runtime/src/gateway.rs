@@ -193,12 +193,13 @@ impl Gateway {
     async fn run(&self, work: &Arc<Work>, first_attempt: u32, deadline: Instant, trace: &str) -> Answer {
         let inner = &*self.0;
         let mut retry_state = RetryState::new(first_attempt, &inner.proposer.limits());
+        let mut roles = inner.proposer.roles();
         loop {
             if Instant::now() >= deadline {
                 return retry_state.expired();
             }
-            let answer = match attempts::destination(inner.proposer.role().role, || inner.proposer.is_open())
-            {
+            let role = roles.borrow_and_update().role;
+            let answer = match attempts::destination(role, || inner.proposer.is_open()) {
                 Ok(Destination::Here) => self.local(work, retry_state.attempt, deadline).await,
                 Ok(Destination::Leader(leader)) => {
                     self.forward(leader, work, (retry_state.attempt, trace), deadline).await
@@ -209,22 +210,16 @@ impl Gateway {
                 Step::End(answer) => return answer,
                 Step::Again { pause_ms } => {
                     inner.counters.retries.fetch_add(1, Ordering::Relaxed);
-                    self.wait_for_change(Duration::from_millis(pause_ms), deadline).await;
+                    let began = Instant::now();
+                    let until = (began + Duration::from_millis(pause_ms)).min(deadline);
+                    // A change during the attempt also ends the pause.
+                    if let Ok(Ok(())) = timeout_at(until.into(), roles.changed()).await {
+                        retry_state.on_role_change();
+                    }
+                    timeline::record("retrying", began);
                 }
             }
         }
-    }
-
-    /// Waits until this node's role changes, but no longer than `pause` or the deadline.
-    async fn wait_for_change(&self, pause: Duration, deadline: Instant) {
-        let mut roles = self.0.proposer.roles();
-        // Only later changes count. Missing a recent one costs one pause.
-        roles.mark_unchanged();
-        let began = Instant::now();
-        let until = (began + pause).min(deadline);
-        // The result does not matter, because the retry loop reads the role itself.
-        let _changed_or_not = timeout_at(until.into(), roles.changed()).await;
-        timeline::record("retrying", began);
     }
 
     /// Admits work by its priority, and passes it to its shard.
@@ -348,10 +343,17 @@ impl Gateway {
     }
 
     async fn received(&self, wire: WireIn) -> Answer {
-        if self.0.proposer.role().leading_term().is_none() {
+        let (proposer, arrived) = (&self.0.proposer, Instant::now());
+        let deadline = arrived + Duration::from_millis(wire.left_ms());
+        if attempts::is_about_to_lead(proposer.role().role) {
+            let (mut roles, until) = (proposer.roles(), deadline.min(arrived + proposer.limits().vote));
+            let settled = roles.wait_for(|now| !attempts::is_about_to_lead(now.role));
+            // The role is read again below, however the wait ends.
+            drop(timeout_at(until.into(), settled).await);
+        }
+        if proposer.role().leading_term().is_none() {
             return Answer::NotApplied(Cause::NoLeader);
         }
-        let deadline = Instant::now() + Duration::from_millis(wire.left_ms());
         let attempt = wire.attempt;
         match wire.into_work(self.0.clock.at_ms(deadline)) {
             Ok(work) => self.local(&Arc::new(work), attempt, deadline).await,

@@ -75,6 +75,12 @@ mod planted {
             | Mutant::ReadyWithoutRead
             | Mutant::ReadyWhileBehind
             | Mutant::GateIgnoresLinks => config.kinds = [Kind::Lasting].into(),
+            Mutant::SkipRanking
+            | Mutant::RankForever
+            | Mutant::ForceCampaign
+            | Mutant::GoneBeforeMessages => {
+                config.kinds = [Kind::Failover].into();
+            }
             Mutant::AcceptWipedId => config.kinds = [Kind::Wipe].into(),
             Mutant::SkipFileFsync | Mutant::CommitBeforeQuorum => {
                 config.kinds = [Kind::Upload, Kind::FilePowerLoss].into();

@@ -137,6 +137,10 @@ kinds! {
     FilePowerLoss "file-power-loss";
     /// Slow links, slow disks, one-way cuts and stalled snapshots that never heal ([`crate::liveness`]).
     Lasting "lasting";
+    /// Some nodes wrongly conclude that another is gone.
+    Suspicion "suspicion";
+    /// A leader ends, or is suspected, in an otherwise sound cluster ([`crate::failover`]).
+    Failover "failover";
     // The remaining kinds occur only in runs with an office.
     /// An office's link is cut after a random message, possibly while the office is syncing after an outage.
     LineCut "line-cut";

@@ -271,6 +271,14 @@ impl World {
                 self.w.unreachable(a, b, 5 * MS);
                 Some(format!("n{} -> n{}", a + 1, b + 1))
             }
+            Kind::Suspicion => {
+                let suspect = self.pick(r);
+                let nodes = Vec::from_iter(self.running().filter(|node| *node != suspect && r.gen_bool(0.5)));
+                for node in &nodes {
+                    self.w.gone(*node, suspect, r.gen_range(1..20 * MS));
+                }
+                (!nodes.is_empty()).then(|| format!("{} nodes suspect n{}", nodes.len(), suspect + 1))
+            }
             Kind::Stale => {
                 let mut sent = 0;
                 for _ in 0..r.gen_range(1..6) {

@@ -16,6 +16,7 @@ pub mod clients;
 pub mod clock;
 pub mod config;
 pub mod core;
+pub mod failover;
 pub mod faults;
 pub mod files;
 pub mod finish;
@@ -35,6 +36,7 @@ pub mod queue;
 pub mod run;
 pub mod services;
 pub mod trace;
+mod trial;
 pub mod world;
 
 pub use batch::{BatchConfig, BatchReport, batch};

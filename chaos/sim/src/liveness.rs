@@ -5,23 +5,19 @@
 //! gate are compared.
 
 use crate::{
-    clients::fixtures,
     config::{Config, Kind},
     core::{ExitKind, stream},
     image,
-    node::{Process, us},
-    office::TaggedResult,
+    node::us,
     params::Params,
-    port::CommandRequest,
+    trial::Served,
     world::World,
 };
 use okno_checks::invariants::Invariant;
 use okno_cluster::{
     RaftSection,
     core::{health::failures_tolerated, retention::Retention},
-    limits::ms,
 };
-use okno_runtime::call::CallResult;
 use rand::{Rng, seq::SliceRandom};
 use rand_chacha::ChaCha8Rng;
 use std::collections::BTreeSet;
@@ -42,8 +38,6 @@ enum Lasting {
     StalledSnapshot,
 }
 
-/// The numbers of reads and writes that succeeded on one node.
-type Served = (usize, usize);
 type Violation = (Invariant, String);
 
 struct Trial {
@@ -91,10 +85,10 @@ pub fn run(config: &Config) -> World {
 
 impl Trial {
     fn check(&mut self) -> Result<(), Violation> {
-        self.pass(3 * self.election_us);
+        self.world.pass(3 * self.election_us);
         self.inject()?;
         let served = self.come_to_rest()?;
-        for live in self.processes() {
+        for live in self.world.processes() {
             let ((reads, writes), is_ready) = (served[live.ix], live.is_healthy(&self.world.w));
             // A slow node's calls may end on either side of the limit.
             let is_wrong = if is_ready { reads.min(writes) == 0 } else { reads.min(writes) == ROUNDS };
@@ -109,19 +103,8 @@ impl Trial {
         self.restart_one()
     }
 
-    fn processes(&self) -> impl Iterator<Item = &Process> {
-        self.world.hosts.iter().filter_map(|host| host.process.as_ref())
-    }
-
     fn is_slowed(&self, node: usize) -> bool {
         matches!(self.fault, Lasting::SlowDisk | Lasting::SlowLinks) && self.faulty.contains(&node)
-    }
-
-    fn pass(&mut self, span_us: u64) {
-        let until = self.world.w.now + span_us;
-        while self.world.w.now < until {
-            self.world.step();
-        }
     }
 
     fn inject(&mut self) -> Result<(), Violation> {
@@ -156,60 +139,22 @@ impl Trial {
         Ok(())
     }
 
-    /// Sends a read and a write to every running node, and returns their tags with their nodes.
-    fn call_all(&mut self) -> Vec<(u64, usize)> {
-        let World { w, hosts, .. } = &mut self.world;
-        let (timeout_ms, mut tags) = (ms(w.tune.limits().command), Vec::new());
-        for live in hosts.iter_mut().filter_map(|host| host.process.as_mut()) {
-            let (read, write) = (w.next_id(), w.next_id());
-            live.read_until(w, read, live.now_ms(w) + timeout_ms);
-            let (target, command) = fixtures::rename_office(write);
-            let id = uuid::Builder::from_unix_timestamp_millis(w.true_ms().unsigned_abs(), &self.rng.r#gen());
-            let request = CommandRequest {
-                principal: fixtures::administrator(),
-                workstation: String::new(),
-                request_id: id.into_uuid(),
-                attempt_number: 1,
-                hash: [7; 32],
-                target,
-                command,
-                timeout_ms,
-            };
-            live.command_tagged(w, write, request);
-            tags.extend([(read, live.ix), (write, live.ix)]);
-        }
-        tags
-    }
-
-    /// Takes the results of these calls, and counts each node's successes.
-    fn count(&mut self, tags: &[(u64, usize)]) -> Vec<Served> {
-        let mut served = vec![(0, 0); self.world.hosts.len()];
-        for (tag, result) in self.world.w.tagged_results.drain(..) {
-            match (tags.iter().find(|(own, _)| *own == tag), result) {
-                (Some((_, node)), TaggedResult::Read(true)) => served[*node].0 += 1,
-                (Some((_, node)), TaggedResult::Command(CallResult::Done { .. })) => served[*node].1 += 1,
-                _ => {}
-            }
-        }
-        served
-    }
-
     /// Waits for an observation without an election or a slow leader, in which a quorum serves every call.
     fn come_to_rest(&mut self) -> Result<Vec<Served>, Violation> {
-        let term = |trial: &Self| trial.processes().map(|live| live.role.term).max();
+        let term = |trial: &Self| trial.world.processes().map(|live| live.role.term).max();
         // Nodes need one observation to notice that they are slow.
         let first = usize::from(self.is_slowed(self.faulty[0]));
         let mut detail = String::new();
         for observation in 0..OBSERVATIONS_MAX {
             let (before, mut tags) = (term(self), Vec::new());
             for _ in 0..ROUNDS {
-                self.pass(3 * self.election_us);
-                tags.extend(self.call_all());
+                self.world.pass(3 * self.election_us);
+                tags.extend(self.world.call_all(&mut self.rng));
             }
-            self.pass(us(self.world.w.tune.limits().command));
-            let (served, after) = (self.count(&tags), term(self));
+            self.world.pass(us(self.world.w.tune.limits().command));
+            let (served, after) = (self.world.count_served(&tags), term(self));
             let is_quorum = served.iter().filter(|one| **one == (ROUNDS, ROUNDS)).count() > served.len() / 2;
-            let is_slow = self.processes().any(|live| live.leads() && live.is_slow(&self.world.w));
+            let is_slow = self.world.processes().any(|live| live.leads() && live.is_slow(&self.world.w));
             if observation >= first && is_quorum && before == after && !is_slow {
                 return Ok(served);
             }
@@ -223,9 +168,9 @@ impl Trial {
     fn expect_write(&mut self) -> Result<(), String> {
         let mut tags = Vec::new();
         for _ in 0..OBSERVATIONS_MAX * 2 * ROUNDS {
-            tags.extend(self.call_all());
-            self.pass(3 * self.election_us);
-            if self.count(&tags).iter().any(|(_, writes)| *writes > 0) {
+            tags.extend(self.world.call_all(&mut self.rng));
+            self.world.pass(3 * self.election_us);
+            if self.world.count_served(&tags).iter().any(|(_, writes)| *writes > 0) {
                 return Ok(());
             }
         }
@@ -236,8 +181,10 @@ impl Trial {
     fn restart_one(&mut self) -> Result<(), Violation> {
         let (nodes, w) = (self.world.hosts.len(), &self.world.w);
         let (stopped, id) = (self.rng.gen_range(0..nodes), |node: usize| node as u64 + 1);
-        let able =
-            self.processes().filter(|live| live.ix != stopped && live.is_healthy(w) && !live.is_slow(w));
+        let able = self
+            .world
+            .processes()
+            .filter(|live| live.ix != stopped && live.is_healthy(w) && !live.is_slow(w));
         let able = Vec::from_iter(able.map(|live| live.ix));
         let net = &mut self.world.w.net;
         let links = |from| {

@@ -33,6 +33,8 @@ struct Row {
 pub struct Monitor {
     /// True if the run checked liveness under lasting faults.
     pub lasting: bool,
+    /// True if the run included the check of failover.
+    pub failover: bool,
     /// The leader of each term.
     leaders: BTreeMap<u64, usize>,
     /// The candidate that each (node, term) voted for.
@@ -434,6 +436,7 @@ impl Monitor {
             Invariant::QuorumServes | Invariant::HealthTrue if self.lasting => {
                 Some("every node was called under lasting faults".into())
             }
+            Invariant::FailsOver if self.failover => Some("a leader ended, or was suspected".into()),
             Invariant::CoreValid => Some("every turn was validated".into()),
             Invariant::StopsWhenWrong => Some("no sound node stopped, no damaged one served".into()),
             Invariant::LevelFirst => Some(format!("{} entries in forms their level allows", self.rows.len())),

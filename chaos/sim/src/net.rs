@@ -430,6 +430,31 @@ impl Core {
         self.queue.push(at, Recipient::Node { node: from, boot }, SimEvent::Unreachable(to));
     }
 
+    /// Lets `node` conclude, in `after_us`, that `suspect` is gone.
+    pub fn gone(&mut self, node: usize, suspect: usize, after_us: u64) {
+        if let Some(boot) = self.boots[node] {
+            self.at_node(node, boot, after_us, SimEvent::Gone(suspect));
+        }
+    }
+
+    /// Lets `node` find the port of the `ended` process closed. That needs both directions of their link, and in a run with
+    /// faults it may come late or never.
+    pub fn finds_port_closed(&mut self, node: usize, ended: usize) {
+        if self.net.link(node, ended).cut.is_some() || self.net.link(ended, node).cut.is_some() {
+            return;
+        }
+        // The stream ends, the node dials, and the refusal comes back.
+        let trips =
+            [(ended, node), (node, ended), (ended, node)].map(|(from, to)| self.net.link(from, to).delay_us);
+        let trips_us: u64 = trips.into_iter().map(|(low, high)| self.rng.net.gen_range(low..=high)).sum();
+        let late_us = match self.rng.net.gen_range(0..10) {
+            0 if !self.tune.sure_evidence => return,
+            1 if !self.tune.sure_evidence => self.rng.net.gen_range(0..2_000_000),
+            _ => 0,
+        };
+        self.gone(node, ended, trips_us + late_us);
+    }
+
     /// Sends a client's attempt to a node.
     pub fn send_from_client(&mut self, client: usize, node: usize, attempt: port::AttemptId, packet: Packet) {
         self.net.open.insert((client, attempt), node);

@@ -38,6 +38,8 @@ pub struct Params {
     pub raft: RaftSection,
     /// If true, nodes test their readiness.
     pub probes: bool,
+    /// If true, every node that can reach the host of an ended process learns of the end at once.
+    pub sure_evidence: bool,
 }
 
 impl Params {
@@ -91,6 +93,7 @@ impl Params {
             from_scratch,
             raft: RaftSection::default(),
             probes: false,
+            sure_evidence: false,
         }
     }
 
@@ -112,6 +115,7 @@ impl Params {
             from_scratch: true,
             raft: RaftSection::default(),
             probes: false,
+            sure_evidence: false,
         }
     }
 }

@@ -43,6 +43,10 @@ pub enum SimEvent {
     Cut(ExitKind),
     /// The connection to this node is known to be lost.
     Unreachable(usize),
+    /// This node's stream has ended, and its port refuses connections.
+    Gone(usize),
+    /// A forwarded call has waited long enough for this leader's readiness.
+    ReceivedEarly(u64),
     // Events of the world.
     Arrive(Box<Arrival>),
     Client {
@@ -84,6 +88,8 @@ impl SimEvent {
             Self::Start { .. } => 18,
             Self::Fault(_) => 19,
             Self::Office(_) => 23,
+            Self::Gone(_) => 24,
+            Self::ReceivedEarly(_) => 25,
         }
     }
 }

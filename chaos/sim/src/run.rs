@@ -3,7 +3,7 @@
 use crate::{
     clients::fixtures,
     config::{Config, Kind},
-    liveness,
+    failover, liveness,
     monitor::Stats,
     office,
     services::Facts,
@@ -109,9 +109,16 @@ impl Run {
     }
 }
 
+/// A kind of fault that has a world of its own, the test of whether a seed has it, and its run.
+type Staged = (Kind, fn(&Config) -> bool, fn(&Config) -> World);
+const STAGED: [Staged; 2] = [
+    (Kind::Lasting, liveness::is_selected, liveness::run),
+    (Kind::Failover, failover::is_selected, failover::run),
+];
+
 fn simulate(config: &Config) -> RunReport {
-    if config.kinds.iter().eq([&Kind::Lasting]) {
-        return report(config, liveness::run(config));
+    if let Some((.., run)) = STAGED.iter().find(|(kind, ..)| config.kinds.iter().eq([kind])) {
+        return report(config, run(config));
     }
     let mut world = World::new(config);
     // Keep going until an absent member has returned, because the rest of its fault needs active clients.
@@ -128,12 +135,15 @@ fn simulate(config: &Config) -> RunReport {
             world.compare();
         }
     }
-    if !world.w.watch.broken() && liveness::is_selected(config) {
-        let second = liveness::run(config);
+    for (kind, is_selected, run) in STAGED {
+        if world.w.watch.broken() || !is_selected(config) {
+            continue;
+        }
+        let second = run(config);
         if second.w.watch.broken() {
             return report(config, second);
         }
-        world.w.count(Kind::Lasting);
+        world.w.count(kind);
         world.w.trace.mix(second.w.trace.hash());
     }
     report(config, world)
@@ -162,6 +172,7 @@ fn report(config: &Config, mut world: World) -> RunReport {
         *outcomes.entry(name.to_owned()).or_default() += 1;
     }
     w.watch.lasting = w.injected.contains_key(&Kind::Lasting);
+    w.watch.failover = w.injected.contains_key(&Kind::Failover);
     let mut results = w.watch.results();
     for result in histories.iter().flat_map(crate::history_check::check_history) {
         match results.iter_mut().find(|known| known.id == result.id) {

@@ -485,6 +485,7 @@ impl World {
                 }
                 if !quiet {
                     self.w.unreachable(other, node, 20_000);
+                    self.w.finds_port_closed(other, node);
                 }
             }
         }

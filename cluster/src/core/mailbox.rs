@@ -7,6 +7,7 @@
 
 use super::event::Event;
 use crate::{api::NodeId, settings::INBOX_MESSAGES_MAX};
+use okno_storage::mutants::{self, Mutant};
 use raft::eraftpb::Message;
 use uuid::Uuid;
 
@@ -41,7 +42,8 @@ impl Mailbox {
         if self.closed {
             return Err(event);
         }
-        self.events.push(event);
+        let is_misplaced = mutants::is(Mutant::GoneBeforeMessages) && matches!(event, Event::Gone(_));
+        self.events.insert(if is_misplaced { 0 } else { self.events.len() }, event);
         Ok(())
     }
 

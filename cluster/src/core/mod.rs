@@ -2,6 +2,7 @@
 //!
 //! - [`driver`]: wraps raft-rs as `on(events, now) → effects`, using [`proposals`], [`reads`] and
 //!   [`transfer`].
+//! - [`failover`]: elections that begin before the timeout.
 //! - [`change`]: membership changes.
 //! - [`snapshots`]: snapshots for members that lack truncated entries. [`retention`]: log truncation.
 //! - [`check`]: validation of inbound raft messages.
@@ -20,6 +21,7 @@ pub mod check;
 pub mod clock;
 pub mod driver;
 pub mod event;
+pub mod failover;
 pub mod health;
 pub mod latency;
 pub mod log_view;

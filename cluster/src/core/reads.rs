@@ -107,11 +107,8 @@ impl Driver {
         if (self.reads.waiting.is_empty() && !must_retry) || recent >= READ_ROUNDS_MAX {
             return;
         }
-        let can_serve = match self.leading {
-            Some(_) => self.node.raft.commit_to_current_term(),
-            None => self.leader().is_some(),
-        };
-        if !can_serve {
+        // A follower knows from its own commit index that a new leader would no longer drop the request.
+        if self.leader().is_none() || !self.node.raft.commit_to_current_term() {
             return;
         }
         let context = self.reads.context();

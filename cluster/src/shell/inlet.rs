@@ -2,7 +2,7 @@
 
 use super::{hub::Hub, snapshots::Snapshots};
 use crate::{
-    api::NodeId,
+    api::{NodeId, Role},
     core::{event::Event, pins::Members},
     status::{REASON_REMOVED, REMEDY_DISOWNED, REMEDY_NEW_ID},
     transport::{ForwardRefusal, Gossip, Hello, Inlet, PeerIdentity, Refusal, SnapshotSink},
@@ -100,6 +100,9 @@ impl Inlet for Hub {
                 return Err(Refusal::Incarnation(from));
             }
         }
+        if gossip.quarantined {
+            self.push(Event::Gone(from));
+        }
         let now_ms = self.now_ms();
         let found = self.peers.lock().on_gossip(from, &gossip, now_ms);
         self.handle_disagreements(found);
@@ -118,6 +121,25 @@ impl Inlet for Hub {
     fn unreachable(&self, node: NodeId) {
         // If the raft thread has ended, it does not need this event.
         let _ = self.inbox.push(Event::Unreachable(node));
+    }
+
+    fn on_outbound_link(&self, _: NodeId) {
+        // A starting node begins its election once it has heard a quorum.
+        if let Some(transport) = self.transport.get() {
+            transport.gossip(&Hub::gossip(self));
+        }
+    }
+
+    fn on_inbound_link_ended(self: Arc<Self>, node: NodeId) {
+        let is_leader = self.role.borrow().role == Role::Follower { leader: Some(node) };
+        let Some(transport) = self.transport.get().filter(|_| is_leader) else { return };
+        let (is_gone, hub) = (transport.is_gone(node), self.clone());
+        self.runtime.spawn(async move {
+            if is_gone.await {
+                tracing::warn!(node, "the leader's stream has ended, and its port refuses connections");
+                hub.push(Event::Gone(node));
+            }
+        });
     }
 
     fn on_rejected(&self, by: NodeId) {

@@ -229,6 +229,8 @@ impl Shell for ThreadShell {
                 tracing::info!("the incarnations of all members are pinned");
                 hub.set_serving();
             }
+            // The peers have been told of the quarantine, and a later heartbeat would make them follow this node again.
+            Action::Send(_) if matches!(*hub.phase.borrow(), NodePhase::Quarantined { .. }) => {}
             Action::Send(messages) => self.transport.send(messages),
             Action::Apply(watermark) => {
                 hub.committed.lock().reach(watermark);

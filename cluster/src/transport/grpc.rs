@@ -34,7 +34,7 @@ use std::{
     },
     time::{Duration, Instant},
 };
-use tokio::time::timeout;
+use tokio::{sync::Notify, time::timeout};
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 use uuid::Uuid;
@@ -50,12 +50,16 @@ const KEEP_ALIVE: Duration = Duration::from_secs(1);
 struct Peer {
     addresses_to_try: Arc<PeerAddresses>,
     queue: Arc<PeerQueue>,
+    /// Ends the link's pause before its next dial.
+    redial: Arc<Notify>,
     stop: CancellationToken,
 }
 
+type Peers = Arc<RwLock<BTreeMap<NodeId, Peer>>>;
+
 pub struct GrpcTransport {
     own: NodeId,
-    peers: RwLock<BTreeMap<NodeId, Peer>>,
+    peers: Peers,
     connector: Arc<dyn PeerConnector>,
     inlet: Arc<dyn Inlet>,
     stop: CancellationToken,
@@ -71,8 +75,9 @@ impl GrpcTransport {
         connector: &Arc<dyn PeerConnector>,
         inlet: Arc<dyn Inlet>,
     ) -> (Arc<Self>, PeerService) {
-        let stop = CancellationToken::new();
+        let (stop, peers) = (CancellationToken::new(), Peers::default());
         let endpoint = PeerEndpoint {
+            peers: peers.clone(),
             newest: NewestLinks::default(),
             inlet: inlet.clone(),
             stop: stop.clone(),
@@ -83,7 +88,7 @@ impl GrpcTransport {
             .max_encoding_message_size(FRAME_RECEIVE_MAX);
         let transport = Self {
             own,
-            peers: RwLock::default(),
+            peers,
             connector: connector.clone(),
             inlet,
             stop,
@@ -165,16 +170,18 @@ impl Transport for GrpcTransport {
             }
             let addresses_to_try = Arc::new(PeerAddresses::new(addresses));
             let (queue, stop) = (Arc::new(PeerQueue::default()), self.stop.child_token());
+            let redial = Arc::new(Notify::new());
             let link = Link {
                 node,
                 addresses: addresses_to_try.clone(),
                 connector: self.connector.clone(),
                 inlet: self.inlet.clone(),
                 queue: queue.clone(),
+                redial: redial.clone(),
                 stop: stop.clone(),
             };
             self.runtime.spawn(link.run());
-            peers.insert(node, Peer { addresses_to_try, queue, stop });
+            peers.insert(node, Peer { addresses_to_try, queue, redial, stop });
         }
     }
 
@@ -202,10 +209,17 @@ impl Transport for GrpcTransport {
         async move {
             match timeout(limit, connector.connect(node, &address)).await {
                 Ok(reached) => reached.map(|_| ()),
-                Err(_) => Err(ConnectError("nobody answers in time".into())),
+                Err(_) => Err(ConnectError { text: "nobody answers in time".into(), is_refused: false }),
             }
         }
         .boxed()
+    }
+
+    fn is_gone(&self, node: NodeId) -> BoxFuture<'static, bool> {
+        let Some(address) = self.peers.read().get(&node).map(|peer| peer.addresses_to_try.current()) else {
+            return futures::future::ready(false).boxed();
+        };
+        self.probe(node, address).map(|reached| reached.is_err_and(|error| error.is_refused)).boxed()
     }
 
     fn connected(&self, node: NodeId) -> bool {
@@ -230,6 +244,7 @@ impl Transport for GrpcTransport {
 
 /// Serves the inbound links.
 pub struct PeerEndpoint {
+    peers: Peers,
     inlet: Arc<dyn Inlet>,
     stop: CancellationToken,
     /// The number of forwarded calls being executed, across all links.
@@ -275,6 +290,9 @@ impl Rpc for PeerEndpoint {
             .ok_or_else(|| refuse(Refusal::Malformed("no hello")))?;
         let hello = wire::hello_in(&first).map_err(refuse)?;
         self.inlet.on_hello(&hello, &certificate).map_err(refuse)?;
+        if let Some(peer) = self.peers.read().get(&hello.node) {
+            peer.redial.notify_waiters();
+        }
         let replies = Arc::new(ReplyQueue::default());
         let reader = Reader {
             from: hello.node,
@@ -290,7 +308,10 @@ impl Rpc for PeerEndpoint {
         tokio::spawn(async move {
             tokio::select! {
                 () = stop.cancelled() => {}
-                end = reader.run(frames) => tracing::debug!(node = reader.from, ?end, "inbound link ended"),
+                end = reader.run(frames) => {
+                    tracing::debug!(node = reader.from, ?end, "inbound link ended");
+                    reader.inlet.clone().on_inbound_link_ended(reader.from);
+                }
             }
             reader.replies.end();
             reader.newest.lock().retain(|node, opened| (*node, *opened) != (reader.from, reader.opened));

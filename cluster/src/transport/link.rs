@@ -20,7 +20,10 @@ use std::{
     task::{Context, Poll},
     time::Duration,
 };
-use tokio::time::{Instant, timeout};
+use tokio::{
+    sync::Notify,
+    time::{Instant, timeout},
+};
 use tokio_util::sync::CancellationToken;
 use tonic::{Code, Status, metadata::MetadataValue};
 
@@ -35,6 +38,8 @@ pub struct Link {
     pub connector: Arc<dyn PeerConnector>,
     pub inlet: Arc<dyn Inlet>,
     pub queue: Arc<PeerQueue>,
+    /// Notified when the peer has connected to this node, and so is worth a dial at once.
+    pub redial: Arc<Notify>,
     pub stop: CancellationToken,
 }
 
@@ -78,7 +83,8 @@ impl Link {
             }
             let retry = backoff.next_delay();
             let jitter = retry.mul_f64(system::jitter() / 2.0);
-            tokio::time::sleep(retry / 2 + jitter).await;
+            // Either end of the pause leads to the next dial.
+            let _ = timeout(retry / 2 + jitter, self.redial.notified()).await;
         }
     }
 
@@ -119,6 +125,7 @@ impl Link {
         }
         self.inlet.on_hello_reply(&theirs).map_err(|r| refused(&r))?;
         self.queue.up(number);
+        self.inlet.on_outbound_link(self.node);
         tracing::info!(node = self.node, "link to peer is up");
         while let Some(frame) = within(limit, responses.message()).await?? {
             for reply in frame.replies {

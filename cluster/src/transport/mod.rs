@@ -17,7 +17,12 @@ use futures::future::BoxFuture;
 use okno_storage::snapshot::{ChunkPosition, Source};
 use raft::eraftpb::Message;
 
-use std::{collections::BTreeMap, sync::Arc, time::Instant};
+use std::{
+    collections::BTreeMap,
+    io::{self, ErrorKind},
+    sync::Arc,
+    time::Instant,
+};
 use tokio::sync::oneshot;
 use uuid::Uuid;
 
@@ -29,10 +34,30 @@ pub struct PeerIdentity {
     pub node_id: NodeId,
 }
 
-/// A failure to connect to a peer, with a message for the log.
+/// A failure to connect to a peer.
 #[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct ConnectError(pub String);
+#[error("{text}")]
+pub struct ConnectError {
+    pub text: String,
+    /// True if the peer's host has said that no process serves the port. A dying process may still take a connection into
+    /// its backlog, which is then reset.
+    pub is_refused: bool,
+}
+
+impl ConnectError {
+    pub fn of(error: &(dyn std::error::Error + 'static)) -> Self {
+        let causes = || std::iter::successors(Some(error), |error| error.source());
+        let mut texts = Vec::from_iter(causes().map(ToString::to_string));
+        texts.dedup();
+        let is_refused = causes().filter_map(|cause| cause.downcast_ref::<io::Error>()).any(|cause| {
+            matches!(
+                cause.kind(),
+                ErrorKind::ConnectionRefused | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe
+            )
+        });
+        Self { text: texts.join(": "), is_refused }
+    }
+}
 
 /// Opens outbound connections to peers. The node layer implements it, including TLS and the check that the
 /// peer's certificate names `node`. The channel should use keep-alives and a connect timeout.
@@ -167,6 +192,8 @@ pub trait Transport: Send + Sync {
     fn set_peers(&self, peers: BTreeMap<NodeId, Vec<String>>);
     /// Checks that `node` responds at `address`. The error describes what was found instead.
     fn probe(&self, node: NodeId, address: String) -> BoxFuture<'static, Result<(), ConnectError>>;
+    /// Dials `node` once more, and resolves to true if its host refuses that. A timeout proves nothing.
+    fn is_gone(&self, node: NodeId) -> BoxFuture<'static, bool>;
     /// Sends a snapshot with its encoded raft message. Resolves to `Ok` once the receiver has installed it.
     fn send_snapshot(
         &self,
@@ -203,6 +230,10 @@ pub trait Inlet: Send + Sync {
     fn forward(&self, from: NodeId, payload: Bytes) -> Result<BoxFuture<'static, Bytes>, ForwardRefusal>;
     /// Reports that messages to `node` were dropped or that its stream ended.
     fn unreachable(&self, node: NodeId);
+    /// Reports that the stream to `node` is up.
+    fn on_outbound_link(&self, _node: NodeId) {}
+    /// Reports that the stream from `node` has ended. All its messages have been delivered.
+    fn on_inbound_link_ended(self: Arc<Self>, _node: NodeId) {}
     /// Reports that a member rejects this node because it has pinned another incarnation of it.
     fn on_rejected(&self, by: NodeId);
     /// Reports that a member rejects this node because it was removed from the cluster.

@@ -42,15 +42,14 @@ impl PeerConnector for PlainConnector {
         address: &'a str,
     ) -> BoxFuture<'a, Result<Channel, ConnectError>> {
         Box::pin(async move {
-            let fail = |e: &dyn std::error::Error| ConnectError(e.to_string());
             Endpoint::from_shared(format!("http://{address}"))
                 .and_then(|e| e.user_agent(format!("node-{}", self.0)))
-                .map_err(|e| fail(&e))?
+                .map_err(|e| ConnectError::of(&e))?
                 .tcp_nodelay(true)
                 .connect_timeout(Duration::from_secs(2))
                 .connect()
                 .await
-                .map_err(|e| fail(&e))
+                .map_err(|e| ConnectError::of(&e))
         })
     }
 }

@@ -657,9 +657,10 @@ impl Node {
             runtime.shutdown().await;
         }
         self.stats.join().await;
+        // If this node still leads, its followers take the closed port as proof that it is gone.
+        self.stop_peers.cancel();
         self.cluster.shutdown().await;
         self.traces.finish().await;
-        self.stop_peers.cancel();
         if let Some(home) = self.home.clone() {
             if let Err(error) = self.time.tick(&self.cluster, true) {
                 tracing::warn!(%error, "the time of the stop is not recorded");

@@ -30,7 +30,7 @@ impl PeerConnector for Connector {
     ) -> BoxFuture<'a, Result<tonic::transport::Channel, ConnectError>> {
         Box::pin(async move {
             let channel = self.0.channel(node, address).await;
-            channel.map_err(|error| ConnectError(okno_infra::error_chain(&error)))
+            channel.map_err(|error| ConnectError::of(&error))
         })
     }
 }

@@ -323,11 +323,12 @@ impl Course {
     /// next step.
     pub fn failed(&mut self, reading: Reading, endpoints: &Endpoints, now: Duration) -> Next {
         let index = self.endpoint;
-        let unavailable = reading.unreachable || reading.closed;
+        // A failure that no node has worded is a broken connection or a timeout.
+        let unavailable = reading.unreachable || reading.closed || !reading.authentic;
         if std::mem::take(&mut self.detour) && reading.class != Class::Refused {
             endpoints.follow_from.store(micros(now + FOLLOW_COOLDOWN), Relaxed);
         }
-        if unavailable || !reading.authentic {
+        if unavailable {
             endpoints.mark_down(index, now);
         } else if reading.class != Class::Refused && reading.problem.code != Code::ResourceExhausted {
             // This node may be cut off from the leader, so try another. Overload affects the whole cluster.
@@ -480,7 +481,7 @@ mod tests {
         let mut course = course(ms(10_000));
         assert_eq!(course.begin(&endpoints, ms(0)).expect("there is time").endpoint, 1);
         let cut = reading(Code::Unavailable, "GRPC_UNAVAILABLE", ms(0), Said::Between);
-        assert!(matches!(course.failed(cut, &endpoints, ms(0)), Next::Again(pause) if !pause.is_zero()));
+        assert_eq!(course.failed(cut, &endpoints, ms(0)), Next::Again(Duration::ZERO));
         // The first attempt may have taken effect, so the retry carries attempt number 2.
         let next = course.begin(&endpoints, ms(100)).expect("there is time");
         assert_eq!((next.endpoint, next.number), (2, 2));

@@ -217,14 +217,17 @@ class Retries:
 
     def __init__(self, transport: Transport) -> None:
         self._transport, self.since, self._mistrusted = transport, time.monotonic(), 0
+        self._broken_in_a_row = 0
 
     def renew(self) -> None:
         self.since = time.monotonic()
 
     def failed(self, node: int | None, failure: Error) -> None:
-        """Leaves the node, if one is given. Raises the failure if it is final, and pauses otherwise."""
+        """Leaves the node, if one is given. Raises the failure if it is final, and pauses unless another node is worth a try."""
         if isinstance(failure, Refused | Closed):
             raise failure from None
+        is_broken = node is not None and failure.reason in ("", UNREACHABLE)
+        self._broken_in_a_row = self._broken_in_a_row + 1 if is_broken else 0
         if node is not None:
             self._transport.node = (node + 1) % len(self._transport.endpoints)
         if failure.reason == UNREACHABLE and Earlier.OUTCOMES in self._transport.earlier:
@@ -235,7 +238,8 @@ class Retries:
         is_hopeless = self._mistrusted >= 2 * len(self._transport.endpoints)
         if is_hopeless or time.monotonic() - self.since > self._transport.patience:
             raise failure from None
-        self._transport.pause()
+        if not 0 < self._broken_in_a_row < len(self._transport.endpoints):
+            self._transport.pause()
 
 
 def copy(message: Any) -> Any:

@@ -70,6 +70,14 @@ pub enum Mutant {
     ReadyWhileBehind,
     /// The restart gate counts ready voters that cannot reach each other (the cluster's health).
     GateIgnoresLinks,
+    /// The candidates of an early election are not ranked (the cluster's failover).
+    SkipRanking,
+    /// They stay ranked until one has won (the cluster's failover).
+    RankForever,
+    /// A follower that suspects its leader campaigns without a pre-vote (the cluster's failover).
+    ForceCampaign,
+    /// The news of a peer's end overtakes that peer's last messages (the cluster's mailbox).
+    GoneBeforeMessages,
     /// An office passes on the cluster's response before its replica has the change (the runtime's office).
     AnswerBeforeCopy,
     /// Changes are sent to an office without their request records (the runtime's office).
@@ -128,6 +136,10 @@ impl Mutant {
         Self::ReadyWithoutRead,
         Self::ReadyWhileBehind,
         Self::GateIgnoresLinks,
+        Self::SkipRanking,
+        Self::RankForever,
+        Self::ForceCampaign,
+        Self::GoneBeforeMessages,
         Self::AnswerBeforeCopy,
         Self::FrameWithoutRequests,
         Self::SkipOfficeFsync,
@@ -172,6 +184,10 @@ impl Mutant {
             Self::ReadyWithoutRead => "ready-without-read",
             Self::ReadyWhileBehind => "ready-while-behind",
             Self::GateIgnoresLinks => "gate-ignores-links",
+            Self::SkipRanking => "skip-ranking",
+            Self::RankForever => "rank-forever",
+            Self::ForceCampaign => "force-campaign",
+            Self::GoneBeforeMessages => "gone-before-messages",
             Self::AnswerBeforeCopy => "answer-before-copy",
             Self::FrameWithoutRequests => "frame-without-requests",
             Self::SkipOfficeFsync => "skip-office-fsync",

@@ -7,7 +7,7 @@ use crate::{
     world::{document, open_command, request_at},
 };
 use okno_domain::{case::Case, ids, registry::AnyCommand};
-use okno_runtime::cell::CellOutput;
+use okno_runtime::cell::{AnyCell, CellOutput};
 use std::{
     alloc::{GlobalAlloc, Layout, System},
     cell::Cell,
@@ -56,7 +56,8 @@ fn a_command_allocates_as_often_as_is_recorded() {
     for _ in 0..COMMANDS {
         let (by, command) = (anna.clone(), document(&"x".repeat(860)));
         COUNT.set(0);
-        let data = proposed(bench.run(by, command));
+        let input = bench.input(by, command);
+        let data = proposed(bench.cell.handle(&input, &bench.env));
         deciding += COUNT.replace(0);
         bench.apply(&data);
         applying += COUNT.get();

@@ -105,14 +105,26 @@ impl<E: Registered> Bench<E> {
     }
 
     pub fn run(&mut self, origin: Origin, command: AnyCommand) -> CellOutput {
+        let input = self.input(origin, command);
+        self.handle(&input)
+    }
+
+    /// Returns a command as a new request.
+    pub fn input(&mut self, origin: Origin, command: AnyCommand) -> CellInput {
         self.requests += 1;
-        let request = request_at(START_MS, self.requests);
-        self.run_as(origin, command, request)
+        self.input_as(origin, command, request_at(START_MS, self.requests))
+    }
+
+    fn input_as(&self, origin: Origin, command: AnyCommand, request: uuid::Uuid) -> CellInput {
+        CellInput {
+            work: call(&self.this, origin, request, command),
+            stamp_ms: self.now_ms,
+            commit_refusal: false,
+        }
     }
 
     pub fn run_as(&mut self, origin: Origin, command: AnyCommand, request: uuid::Uuid) -> CellOutput {
-        let work = call(&self.this, origin, request, command);
-        self.handle(&CellInput { work, stamp_ms: self.now_ms, commit_refusal: false })
+        self.handle(&self.input_as(origin, command, request))
     }
 
     pub fn handle(&mut self, input: &CellInput) -> CellOutput {

@@ -17,7 +17,7 @@ use crate::{
 use goldenscript::{Command, Runner};
 use okno_domain::message::Message as DomainMessage;
 use okno_runtime::{
-    cell::{AnyCell, CellInput, CellOutput},
+    cell::{CellInput, CellOutput},
     codec::{RecordKind, encode},
     load::cell_of,
     work::Work,

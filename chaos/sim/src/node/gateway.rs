@@ -12,8 +12,9 @@ use crate::{
 use bytes::Bytes;
 use okno_cluster::{
     ForwardError,
-    api::ReadError,
+    api::{ReadError, RoleState},
     core::event::{Event, ReadId, ReadRequest},
+    limits::ms,
 };
 use okno_domain::{
     entity::{EntityRef, Origin},
@@ -61,6 +62,8 @@ struct Call {
     /// Incremented on every attempt and pause, so that events from earlier rounds can be ignored.
     round: u32,
     at: CallStage,
+    /// This node's role at the last attempt.
+    role: RoleState,
 }
 
 struct Read {
@@ -77,6 +80,8 @@ pub(super) struct Gateway {
     forwards: Map<u64, u64>,
     /// Calls forwarded to this node, mapping the local id to the sending node and its id.
     received: Map<u64, (usize, u64)>,
+    /// Those of them that wait until this leader is ready, with their deadlines.
+    early: Map<u64, (WireIn, u64)>,
     /// The entity most recently called on this node.
     last: Option<EntityKey>,
     /// The results of the world's own calls.
@@ -170,7 +175,16 @@ impl Process {
         let retry_state = RetryState::new(attempt, &w.tune.limits());
         self.gateway.calls.insert(
             id,
-            Call { work, kind, retry_state, deadline_ms, from, round: 0, at: CallStage::Pausing },
+            Call {
+                work,
+                kind,
+                retry_state,
+                deadline_ms,
+                from,
+                round: 0,
+                at: CallStage::Pausing,
+                role: self.role,
+            },
         );
         self.at_mono(w, deadline_ms, SimEvent::Deadline(id));
         self.attempt(w, id);
@@ -196,6 +210,7 @@ impl Process {
             return self.ended(w, id, answer);
         }
         call.round += 1;
+        call.role = self.role;
         let (round, attempt, work, left) =
             (call.round, call.retry_state.attempt, Arc::clone(&call.work), call.deadline_ms - now);
         match attempts::destination(self.role.role, || is_open) {
@@ -240,6 +255,7 @@ impl Process {
                 call.at = CallStage::Pausing;
                 call.round += 1;
                 let round = call.round;
+                let pause_ms = if call.role == self.role { pause_ms } else { 0 };
                 let until = (now + pause_ms).min(call.deadline_ms);
                 self.at_mono(w, until, SimEvent::Call { call: id, round });
             }
@@ -264,6 +280,12 @@ impl Process {
     pub(super) fn retry_on_role_change(&mut self, w: &mut Core) {
         let role = self.role.role;
         self.forwards_end(w, |to| attempts::another_leads(role, to as u64 + 1));
+        self.gateway.calls.values_mut().for_each(|call| call.retry_state.on_role_change());
+        if !attempts::is_about_to_lead(role) {
+            for own in Vec::from_iter(self.gateway.early.keys().copied()) {
+                self.end_early_wait(w, own);
+            }
+        }
         let pausing: Vec<(u64, u32)> = self
             .gateway
             .calls
@@ -335,10 +357,26 @@ impl Process {
         let Ok(wire) = WireIn::decode(payload) else {
             return self.received_answered(w, own, &Answer::NotApplied(Cause::Closed));
         };
+        let deadline_ms = self.now_ms(w) + wire.left_ms();
+        if attempts::is_about_to_lead(self.role.role) {
+            self.gateway.early.insert(own, (wire, deadline_ms));
+            let until_ms = deadline_ms.min(self.now_ms(w) + ms(w.tune.limits().vote));
+            return self.at_mono(w, until_ms, SimEvent::ReceivedEarly(own));
+        }
+        self.execute_received(w, own, wire, deadline_ms);
+    }
+
+    /// Ends a forwarded call's wait for this leader's readiness. Returns false if it had already ended.
+    pub(super) fn end_early_wait(&mut self, w: &mut Core, own: u64) -> bool {
+        let Some((wire, deadline_ms)) = self.gateway.early.remove(&own) else { return false };
+        self.execute_received(w, own, wire, deadline_ms);
+        true
+    }
+
+    fn execute_received(&mut self, w: &mut Core, own: u64, wire: WireIn, deadline_ms: u64) {
         if !self.ready() {
             return self.received_answered(w, own, &Answer::NotApplied(Cause::NoLeader));
         }
-        let deadline_ms = self.now_ms(w) + wire.left_ms();
         let attempt = wire.attempt;
         let work = match wire.into_work(deadline_ms) {
             Ok(work) => Arc::new(work),

@@ -440,6 +440,7 @@ impl Process {
         self.phase = Phase::Quarantined;
         w.watch_quarantine(self.ix, self.damaged, reason);
         self.push(w, Event::Close);
+        self.at(w, 1, SimEvent::Gossip);
         self.apply.stopped = true;
         let mut answers = okno_cluster::core::table::Answers::default();
         self.table.close(okno_cluster::api::Unknown::Closed, &mut answers);
@@ -498,6 +499,8 @@ impl Process {
             SimEvent::Cut(how) => self.exit(w, how, "the end came during an append".into(), true),
             SimEvent::Halt => self.exit(w, ExitKind::Killed, "stopped".into(), true),
             SimEvent::Unreachable(node) => self.unreachable(w, node),
+            SimEvent::Gone(node) => self.push(w, Event::Gone(node as u64 + 1)),
+            SimEvent::ReceivedEarly(own) => return self.end_early_wait(w, own),
             SimEvent::Arrive(_)
             | SimEvent::Client { .. }
             | SimEvent::Start { .. }

@@ -119,6 +119,7 @@ impl Shell for RaftShell<'_> {
                     live.phase = Phase::Serving;
                 }
             }
+            Action::Send(_) if live.phase == Phase::Quarantined => {}
             Action::Send(messages) => w.send_raft(live.ix, messages),
             Action::Apply(watermark) => live.raise_watermark(w, watermark),
             Action::Role(role) => live.set_role(w, role),
@@ -406,6 +407,9 @@ impl Process {
         {
             self.members.on_accepted(from, *speaker);
             self.check_pins(w);
+        }
+        if gossip.quarantined {
+            self.push(w, Event::Gone(from));
         }
         let now = self.now_ms(w);
         let found = self.peers.on_gossip(from, gossip, now);

@@ -23,6 +23,7 @@ use super::{
     change::{ConfigEntry, PeerInfo, PendingChange},
     check::{self, CheckResult, LocalState},
     event::{Effects, Event, Quarantine},
+    failover::Failover,
     log_view::{LogReadError, LogView},
     proposals::Proposals,
     reads::Reads,
@@ -157,6 +158,7 @@ pub struct Driver {
     role: RoleState,
     pub(super) proposals: Proposals,
     pub(super) reads: Reads,
+    pub(super) failover: Failover,
     pub(super) transfer: Option<Transfer>,
     /// When a transfer to each member last failed.
     pub(super) failed_transfers: std::collections::BTreeMap<NodeId, u64>,
@@ -235,6 +237,7 @@ impl Driver {
             found_dropped: false,
             proposals: Proposals::default(),
             reads: Reads::new(start.id, start.boot),
+            failover: Failover::default(),
             transfer: None,
             failed_transfers: Default::default(),
         };
@@ -327,6 +330,7 @@ impl Driver {
                 }
             }
             Event::Unreachable(node) => self.node.report_unreachable(node),
+            Event::Gone(node) => self.on_gone(node),
             Event::Pinned => self.pinned = true,
             Event::StopIntake => self.intake_stopped = true,
             Event::Persisted(_) | Event::Close => {}
@@ -341,6 +345,7 @@ impl Driver {
         if self.pinned {
             self.node.tick();
             self.after_raft(fx);
+            self.tick_failover(fx);
         }
         self.promote(fx);
         self.propose_new_addresses(fx);
@@ -373,6 +378,7 @@ impl Driver {
         };
         match check::check(from, &message, local) {
             CheckResult::Step if self.confirm_with_sender(&message) => {}
+            CheckResult::Step if !self.supports(&message) => self.after_raft(fx),
             CheckResult::Step => {
                 let (term, commit) = (message.term, carries_commit(&message).then_some(message.commit));
                 // `step` fails only for dropped proposals and responses from unknown nodes. Both can be
@@ -399,6 +405,14 @@ impl Driver {
     pub(super) fn admits(&self, from: NodeId) -> bool {
         let peer_info = self.table.get(from).is_some() || self.peer_info.admitted.contains(&from);
         peer_info && !self.table.is_removed(from) && !self.peer_info.barred.contains(&from)
+    }
+
+    pub(super) fn is_pinned(&self) -> bool {
+        self.pinned
+    }
+
+    pub(super) fn seed(&self) -> u64 {
+        self.timing.seed
     }
 
     pub(super) fn is_founded(&self) -> bool {

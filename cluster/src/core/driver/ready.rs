@@ -200,6 +200,10 @@ impl Driver {
 
     pub(super) fn observe(&mut self, fx: &mut Effects) {
         let role = self.current_role();
+        if role.term != self.role.term {
+            // Raft ignores the answers of an earlier term.
+            self.reads.restart();
+        }
         if role != self.role {
             self.role = role;
             fx.role = Some(role);

@@ -4,7 +4,7 @@
 //! The verified name is `okno://<cluster>/peer/<node id>` and not a host name, because the member list
 //! identifies nodes by id and an address may pass to another node.
 
-use super::{connection::DialledIo, side::Side};
+use super::{connection::DialledIo, peer_sockets, side::Side};
 use crate::identity::{Caller, Kind};
 use hyper_util::rt::TokioIo;
 use okno_cluster::limits::Limits;
@@ -19,7 +19,6 @@ use rustls::{
     pki_types::{CertificateDer, ServerName, UnixTime},
 };
 use std::{fmt, io, sync::Arc};
-use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 /// Opens mutually authenticated connections to other nodes.
@@ -36,19 +35,25 @@ impl PeerDialer {
 
     /// Connects to `address` (host:port) and verifies that the peer is `node`.
     pub async fn dial(&self, node: u64, address: &str) -> io::Result<DialledIo> {
-        tokio::time::timeout(self.limits.link, self.connect(node, address)).await.map_err(|_| {
-            io::Error::new(io::ErrorKind::TimedOut, format!("no connection within {:?}", self.limits.link))
-        })?
+        let stream =
+            tokio::time::timeout(self.limits.link, self.connect(node, address)).await.map_err(|_| {
+                io::Error::new(
+                    io::ErrorKind::TimedOut,
+                    format!("no connection within {:?}", self.limits.link),
+                )
+            })??;
+        peer_sockets::heal_quickly(stream.socket(), &self.limits)?;
+        Ok(stream)
     }
 
-    /// Like [`Self::dial`], for a caller that has a time limit of its own.
+    /// Like [`Self::dial`], for a caller that has time limits of its own.
     pub async fn connect(&self, node: u64, address: &str) -> io::Result<DialledIo> {
         let verified_by = self.side.active();
         let config = self.config(node).map_err(io::Error::other)?;
         // This name is only sent in the TLS hello; the verifier checks the identity.
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-        let tcp = TcpStream::connect(address).await?;
+        let tcp = peer_sockets::dial(address).await?;
         tcp.set_nodelay(true)?;
         let stream = TlsConnector::from(Arc::new(config)).connect(name, tcp).await?;
         let stream = DialledIo::dialled(stream, self.side.dialled.clone());

@@ -36,6 +36,9 @@ impl Node {
         stats: &Arc<ListenerMetrics>,
     ) {
         let _spawn_on_peer_threads = self.peer_threads.enter();
+        if let Err(error) = tls::heal_quickly(&socket, &okno_cluster::Limits::of(&self.settings.raft)) {
+            tracing::warn!(%error, "the links from peers keep the default timers of TCP");
+        }
         let limits = ListenerLimits {
             // Each member needs two connection slots, because its old connection may still be closing.
             connections_max: 64,

@@ -11,8 +11,8 @@ use okno_e2e::plan::Plan;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// Time limit for the next write after a failover. The product targets a median of 1.5 s and at most 3 s,
-/// which the failover benchmark measures; a test on a busy machine allows more.
+/// Time limit for the next write after a failover. The failover benchmark checks the product's targets; a test on a busy
+/// machine allows more.
 const NEXT_WRITE_WITHIN: Duration = Duration::from_secs(10);
 
 #[tokio::test]
@@ -35,6 +35,26 @@ async fn the_leader_is_killed_under_writers_and_comes_back() {
     assert!(ledger.documents() > 800);
     ledger.assert_on(&cluster, &cluster.ids()).await;
     cluster.assert_alike().await;
+}
+
+#[tokio::test]
+async fn a_killed_leader_is_replaced_in_one_term_and_before_the_election_timeout() {
+    const ELECTION_MIN: Duration = Duration::from_secs(8);
+    let mut cluster = Cluster::prepare(3);
+    cluster.set("raft", "election_min", format!("{}s", ELECTION_MIN.as_secs()));
+    cluster.set("raft", "election_max", "9s");
+    cluster.start_all();
+    cluster.wait_ready().await;
+    cluster.fill().await;
+    let (officer, (leader, term)) = (cluster.officer(), cluster.wait_ready().await);
+    let case = officer.open(1).await.expect("opened");
+
+    let killed = Instant::now();
+    cluster.kill(leader);
+    officer.case(&case).await.expect("read");
+    officer.add(&case, "afterwards").await.expect("added");
+    assert!(killed.elapsed() < ELECTION_MIN - Duration::from_secs(1), "{:?}", killed.elapsed());
+    assert_eq!(cluster.status(cluster.leader().await).await.expect("it runs").term, term + 1);
 }
 
 #[tokio::test]
