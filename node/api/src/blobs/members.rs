@@ -69,10 +69,12 @@ pub async fn check(call: &NodeWrite, change: &MemberChange) -> Result<()> {
         }
         _ => return Ok(()),
     };
-    let index = call.query.applied().0;
     if !any_files(&call.node)? {
         return Ok(());
     }
+    // A node that is cut off hears no member, and its refusal would be final (rule "refusals are reads").
+    call.read_barrier(None).await?;
+    let index = call.query.applied().0;
     let until = call.context.deadline.min(Instant::now() + CATCH_UP);
     loop {
         let mut counts = FuturesUnordered::new();
