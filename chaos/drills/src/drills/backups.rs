@@ -170,13 +170,18 @@ async fn restore(cluster: &Cluster, target: &str, node: u64, into: &Path, id: &s
 
 async fn damaged(bench: &mut Bench) {
     bench.injected("flipped-files", 0);
-    let target = begin(bench, "0B").await;
+    let original = begin(bench, "0B").await;
+    // The nodes would notice a damaged manifest and take another backup, which needs none of the damaged files.
+    let target = bench.scratch().join("copy").display().to_string();
+    for command in [&["init", "--target", &target][..], &["pull", "--from", &original, "--to", &target]] {
+        oknoctl(bench.cluster(), &[&["backup"], command].concat()).await.expect("the target is copied");
+    }
     // All restores run one after another, with the same directory and cluster id, so that nothing is added
     // between comparisons.
     let into = bench.scratch().join("restored");
     let id = uuid::Uuid::new_v4().to_string();
     let fault = bench.fault("files of the backup rot, one after the other");
-    bench.waive(fault, &[Promise::Doctor], "only the weekly scrub would read the damaged files");
+    bench.waive(fault, &[Promise::Doctor], "the nodes do not know the damaged copy");
     // Skip large files, such as the binaries in the backup. The smaller ones cover every kind of file.
     let mut accepted = Vec::new();
     for path in files(&target) {
