@@ -17,7 +17,7 @@ pub struct Limits {
     pub vote: Duration,
     /// An append that takes longer makes a leader hand over at once.
     pub disk_slow: Duration,
-    /// A connection ends once its data has been unacknowledged for this long, so that a new one can replace it.
+    /// A link ends once its data has been unacknowledged for this long, so that a new one can replace it.
     pub unacknowledged: Duration,
     /// One exchange with other members: a confirmation of leadership, a report, or a leadership transfer.
     pub exchange: Duration,

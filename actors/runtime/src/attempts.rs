@@ -231,6 +231,12 @@ pub fn encode(work: &Work, level: u32, attempt: u32, left_ms: u64) -> Result<Byt
 }
 
 impl WireIn {
+    /// Returns how long the call may wait for a leader that [`is_about_to_lead`]. Half of its time is left for the response,
+    /// which would otherwise arrive too late to say "not applied".
+    pub fn readiness_wait_ms(&self, limits: &Limits) -> u64 {
+        ms(limits.vote).min(self.left_ms() / 2)
+    }
+
     pub fn decode(payload: &[u8]) -> Result<Self, CodecError> {
         codec::decode_wire(payload)
     }

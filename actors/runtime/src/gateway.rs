@@ -346,7 +346,10 @@ impl Gateway {
         let (proposer, arrived) = (&self.0.proposer, Instant::now());
         let deadline = arrived + Duration::from_millis(wire.left_ms());
         if attempts::is_about_to_lead(proposer.role().role) {
-            let (mut roles, until) = (proposer.roles(), deadline.min(arrived + proposer.limits().vote));
+            let (mut roles, until) = (
+                proposer.roles(),
+                arrived + Duration::from_millis(wire.readiness_wait_ms(&proposer.limits())),
+            );
             let settled = roles.wait_for(|now| !attempts::is_about_to_lead(now.role));
             // The role is read again below, however the wait ends.
             drop(timeout_at(until.into(), settled).await);

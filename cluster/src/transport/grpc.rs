@@ -209,7 +209,7 @@ impl Transport for GrpcTransport {
         async move {
             match timeout(limit, connector.connect(node, &address)).await {
                 Ok(reached) => reached.map(|_| ()),
-                Err(_) => Err(ConnectError { text: "nobody answers in time".into(), is_refused: false }),
+                Err(_) => Err(ConnectError::silent()),
             }
         }
         .boxed()

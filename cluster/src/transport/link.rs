@@ -1,7 +1,7 @@
 //! The outbound stream to one peer. It connects, performs the handshake, sends frames, and reconnects after a
 //! failure.
 
-use super::{Inlet, PeerConnector, Refusal, addresses::PeerAddresses, queue::PeerQueue, wire};
+use super::{ConnectError, Inlet, PeerConnector, Refusal, addresses::PeerAddresses, queue::PeerQueue, wire};
 use crate::{
     api::NodeId,
     settings::{FRAME_BYTES_MAX, FRAME_RECEIVE_MAX},
@@ -25,12 +25,14 @@ use tokio::{
     time::{Instant, timeout},
 };
 use tokio_util::sync::CancellationToken;
-use tonic::{Code, Status, metadata::MetadataValue};
+use tonic::{Code, Status, metadata::MetadataValue, transport::Channel};
 
 /// The initial and maximum reconnection backoff. Half of each pause is random, so that nodes do not retry in
 /// lockstep.
 const RETRY_FIRST: Duration = Duration::from_millis(50);
 const RETRY_LAST: Duration = Duration::from_secs(1);
+/// The maximum backoff while the network or a missing process is at fault. Only a peer's own refusal is repeated less often.
+const RETRY_LAST_UNANSWERED: Duration = Duration::from_millis(250);
 
 pub struct Link {
     pub node: NodeId,
@@ -61,9 +63,12 @@ impl Link {
         for number in 1.. {
             let began = Instant::now();
             let address = self.addresses.current();
-            let why = match self.run_connection(number, &address).await {
-                Ok(()) => "the other side ended the stream".to_owned(),
-                Err(status) => format!("{:?}: {}", status.code(), status.message()),
+            let (why, is_port_closed) = match self.connect(&address).await {
+                Err(error) => (error.text, error.is_refused),
+                Ok(channel) => match self.run_connection(number, channel).await {
+                    Ok(()) => ("the other side ended the stream".to_owned(), false),
+                    Err(status) => (format!("{:?}: {}", status.code(), status.message()), false),
+                },
             };
             let was_up = self.queue.is_up();
             self.queue.down();
@@ -81,23 +86,23 @@ impl Link {
             if began.elapsed() > self.inlet.limits().link {
                 backoff.reset();
             }
-            let retry = backoff.next_delay();
+            let longest = if was_up || is_port_closed { RETRY_LAST_UNANSWERED } else { RETRY_LAST };
+            let retry = backoff.next_delay().min(longest);
             let jitter = retry.mul_f64(system::jitter() / 2.0);
             // Either end of the pause leads to the next dial.
             let _ = timeout(retry / 2 + jitter, self.redial.notified()).await;
         }
     }
 
+    async fn connect(&self, address: &str) -> Result<Channel, ConnectError> {
+        let connecting = self.connector.connect_link(self.node, address);
+        timeout(self.inlet.limits().link, connecting).await.unwrap_or_else(|_| Err(ConnectError::silent()))
+    }
+
     /// Runs one connection, from the handshake until it ends.
-    async fn run_connection(&self, number: u64, address: &str) -> Result<(), Status> {
+    async fn run_connection(&self, number: u64, channel: Channel) -> Result<(), Status> {
         // The peer sends something at least every second.
         let limit = self.inlet.limits().link;
-        let connecting = self.connector.connect(self.node, address);
-        let channel = match timeout(limit, connecting).await {
-            Ok(Ok(channel)) => channel,
-            Ok(Err(e)) => return Err(Status::unavailable(e.to_string())),
-            Err(_) => return Err(Status::deadline_exceeded("cannot connect in time")),
-        };
         let mut client = PeerServiceClient::new(channel)
             .max_decoding_message_size(FRAME_RECEIVE_MAX)
             .max_encoding_message_size(FRAME_RECEIVE_MAX.max(FRAME_BYTES_MAX));

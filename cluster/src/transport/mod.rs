@@ -45,6 +45,10 @@ pub struct ConnectError {
 }
 
 impl ConnectError {
+    fn silent() -> Self {
+        Self { text: "nobody answers in time".into(), is_refused: false }
+    }
+
     pub fn of(error: &(dyn std::error::Error + 'static)) -> Self {
         let causes = || std::iter::successors(Some(error), |error| error.source());
         let mut texts = Vec::from_iter(causes().map(ToString::to_string));
@@ -67,6 +71,15 @@ pub trait PeerConnector: Send + Sync {
         node: NodeId,
         address: &'a str,
     ) -> BoxFuture<'a, Result<tonic::transport::Channel, ConnectError>>;
+
+    /// Connects for a link, which should end after [`Limits::unacknowledged`].
+    fn connect_link<'a>(
+        &'a self,
+        node: NodeId,
+        address: &'a str,
+    ) -> BoxFuture<'a, Result<tonic::transport::Channel, ConnectError>> {
+        self.connect(node, address)
+    }
 }
 
 /// The reason why a forwarded call has no response.

@@ -193,6 +193,8 @@ struct Node {
     stop: CancellationToken,
     /// Cancelled to stop accepting clients. Open connections remain until their calls finish.
     stop_clients: CancellationToken,
+    /// Cancelled to stop accepting peers, shortly before `stop_peers` ends their connections.
+    close_peer_port: CancellationToken,
     stop_peers: CancellationToken,
     /// Cancelled when the node may take backups, which a restored one may not at first.
     may_back_up: CancellationToken,
@@ -323,6 +325,7 @@ async fn serve(mut settings: Settings, logs: Arc<Logs>, peer_threads: Handle) ->
         power_loss: CancellationToken::new(),
         stop: CancellationToken::new(),
         stop_clients: CancellationToken::new(),
+        close_peer_port: CancellationToken::new(),
         stop_peers: CancellationToken::new(),
         may_back_up: CancellationToken::new(),
         peer_threads,
@@ -658,9 +661,10 @@ impl Node {
         }
         self.stats.join().await;
         // If this node still leads, its followers take the closed port as proof that it is gone.
-        self.stop_peers.cancel();
+        self.close_peer_port.cancel();
         self.cluster.shutdown().await;
         self.traces.finish().await;
+        self.stop_peers.cancel();
         if let Some(home) = self.home.clone() {
             if let Err(error) = self.time.tick(&self.cluster, true) {
                 tracing::warn!(%error, "the time of the stop is not recorded");

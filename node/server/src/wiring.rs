@@ -33,6 +33,14 @@ impl PeerConnector for Connector {
             channel.map_err(|error| ConnectError::of(&error))
         })
     }
+
+    fn connect_link<'a>(
+        &'a self,
+        node: NodeId,
+        address: &'a str,
+    ) -> BoxFuture<'a, Result<tonic::transport::Channel, ConnectError>> {
+        Box::pin(async move { Self(self.0.for_links()).connect(node, address).await })
+    }
 }
 
 /// Forwards the runtime's calls to the leader over the cluster's peer streams.

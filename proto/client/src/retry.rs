@@ -248,7 +248,9 @@ pub struct Course {
     /// Endpoint of the attempt under way.
     endpoint: usize,
     pauses: ExponentialBackoff,
+    /// The latest attempts that reached no open node, and (`broken_in_a_row`) those that also lost their connection.
     away_in_a_row: usize,
+    broken_in_a_row: usize,
     followed_hint: bool,
     /// Before the first attempt, true if the call may bypass the usual endpoint and go straight to the
     /// leader. During an attempt, true if this attempt did so.
@@ -280,6 +282,7 @@ impl Course {
             endpoint: 0,
             pauses: pauses.build(),
             away_in_a_row: 0,
+            broken_in_a_row: 0,
             followed_hint: false,
             detour: false,
         }
@@ -323,18 +326,20 @@ impl Course {
     /// next step.
     pub fn failed(&mut self, reading: Reading, endpoints: &Endpoints, now: Duration) -> Next {
         let index = self.endpoint;
+        let unavailable = reading.unreachable || reading.closed;
         // A failure that no node has worded is a broken connection or a timeout.
-        let unavailable = reading.unreachable || reading.closed || !reading.authentic;
+        let is_broken = unavailable || !reading.authentic;
         if std::mem::take(&mut self.detour) && reading.class != Class::Refused {
             endpoints.follow_from.store(micros(now + FOLLOW_COOLDOWN), Relaxed);
         }
-        if unavailable {
+        if is_broken {
             endpoints.mark_down(index, now);
         } else if reading.class != Class::Refused && reading.problem.code != Code::ResourceExhausted {
             // This node may be cut off from the leader, so try another. Overload affects the whole cluster.
             endpoints.leave(index);
         }
         self.away_in_a_row = if unavailable { self.away_in_a_row + 1 } else { 0 };
+        self.broken_in_a_row = if is_broken { self.broken_in_a_row + 1 } else { 0 };
         let retry_after = reading.problem.retry_after.unwrap_or_default().min(RETRY_AFTER_MAX);
         let mistrust = reading.mistrust;
         // One node may have stale certificate files, but if all reject the certificate, waiting will not
@@ -356,7 +361,7 @@ impl Course {
                 return Next::Again(Duration::ZERO);
             }
             // Another endpoint may be up.
-            if self.away_in_a_row > 0 && self.away_in_a_row < endpoints.places.len() {
+            if (1..endpoints.places.len()).contains(&self.broken_in_a_row) {
                 return Next::Again(Duration::ZERO);
             }
         }

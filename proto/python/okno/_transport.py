@@ -220,7 +220,7 @@ class Retries:
         self._broken_in_a_row = 0
 
     def renew(self) -> None:
-        self.since = time.monotonic()
+        self.since, self._broken_in_a_row = time.monotonic(), 0
 
     def failed(self, node: int | None, failure: Error) -> None:
         """Leaves the node, if one is given. Raises the failure if it is final, and pauses unless another node is worth a try."""

@@ -14,7 +14,6 @@ use okno_cluster::{
     ForwardError,
     api::{ReadError, RoleState},
     core::event::{Event, ReadId, ReadRequest},
-    limits::ms,
 };
 use okno_domain::{
     entity::{EntityRef, Origin},
@@ -359,8 +358,8 @@ impl Process {
         };
         let deadline_ms = self.now_ms(w) + wire.left_ms();
         if attempts::is_about_to_lead(self.role.role) {
+            let until_ms = self.now_ms(w) + wire.readiness_wait_ms(&w.tune.limits());
             self.gateway.early.insert(own, (wire, deadline_ms));
-            let until_ms = deadline_ms.min(self.now_ms(w) + ms(w.tune.limits().vote));
             return self.at_mono(w, until_ms, SimEvent::ReceivedEarly(own));
         }
         self.execute_received(w, own, wire, deadline_ms);

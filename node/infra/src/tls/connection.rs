@@ -109,10 +109,6 @@ impl TlsIo {
 }
 
 impl DialledIo {
-    pub(super) fn socket(&self) -> &TcpStream {
-        self.stream.get_ref().0
-    }
-
     pub(super) fn dialled(stream: client::TlsStream<TcpStream>, connections: Arc<Connections>) -> Self {
         Self::register(chain_of(stream.get_ref().1), stream, (), connections)
     }

@@ -26,27 +26,27 @@ use tokio_rustls::TlsConnector;
 pub struct PeerDialer {
     side: Arc<Side>,
     limits: Limits,
+    is_for_links: bool,
 }
 
 impl PeerDialer {
     pub fn new(side: Arc<Side>, limits: Limits) -> Self {
-        Self { side, limits }
+        Self { side, limits, is_for_links: false }
+    }
+
+    /// Returns a dialler for Raft's links, which are quicker to replace than to wait for. A transfer of a snapshot or a file is not.
+    pub fn for_links(&self) -> Self {
+        Self { is_for_links: true, ..self.clone() }
     }
 
     /// Connects to `address` (host:port) and verifies that the peer is `node`.
     pub async fn dial(&self, node: u64, address: &str) -> io::Result<DialledIo> {
-        let stream =
-            tokio::time::timeout(self.limits.link, self.connect(node, address)).await.map_err(|_| {
-                io::Error::new(
-                    io::ErrorKind::TimedOut,
-                    format!("no connection within {:?}", self.limits.link),
-                )
-            })??;
-        peer_sockets::heal_quickly(stream.socket(), &self.limits)?;
-        Ok(stream)
+        tokio::time::timeout(self.limits.link, self.connect(node, address)).await.map_err(|_| {
+            io::Error::new(io::ErrorKind::TimedOut, format!("no connection within {:?}", self.limits.link))
+        })?
     }
 
-    /// Like [`Self::dial`], for a caller that has time limits of its own.
+    /// Like [`Self::dial`], for a caller that has a time limit of its own.
     pub async fn connect(&self, node: u64, address: &str) -> io::Result<DialledIo> {
         let verified_by = self.side.active();
         let config = self.config(node).map_err(io::Error::other)?;
@@ -55,6 +55,10 @@ impl PeerDialer {
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
         let tcp = peer_sockets::dial(address).await?;
         tcp.set_nodelay(true)?;
+        peer_sockets::retransmit_steadily(&tcp)?;
+        if self.is_for_links {
+            peer_sockets::give_up_after(&tcp, self.limits.unacknowledged)?;
+        }
         let stream = TlsConnector::from(Arc::new(config)).connect(name, tcp).await?;
         let stream = DialledIo::dialled(stream, self.side.dialled.clone());
         // A reload during the handshake has not seen this connection.

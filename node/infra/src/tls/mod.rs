@@ -26,7 +26,7 @@ pub use connection::{ConnectionInfo, TlsIo};
 pub use connector::PeerDialer;
 pub use listener::{ListenerLimits, ListenerMetrics, accept};
 pub use material::{Finding, Material, TlsError};
-pub use peer_sockets::heal_quickly;
+pub use peer_sockets::retransmit_steadily;
 pub use settings::TlsSection;
 pub use side::{Reload, Side};
 pub use watch::watch;

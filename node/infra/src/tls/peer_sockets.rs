@@ -2,7 +2,6 @@
 //! doubles the pause before the next.
 
 use futures::{StreamExt, stream::FuturesUnordered};
-use okno_cluster::limits::Limits;
 use socket2::SockRef;
 use std::{collections::VecDeque, io, os::fd::AsFd, time::Duration};
 use tokio::net::{TcpStream, lookup_host};
@@ -10,12 +9,14 @@ use tokio::net::{TcpStream, lookup_host};
 /// The interval at which an unanswered dial gets another beside it. The kernel would repeat it after 1, 3 and 7 s.
 const DIAL_EVERY: Duration = Duration::from_millis(250);
 
-/// Makes a connection repeat lost data at a steady pace, and end if that stays unacknowledged. The connections of a listener
-/// inherit this from it.
-pub fn heal_quickly(socket: &impl AsFd, limits: &Limits) -> io::Result<()> {
-    let socket = SockRef::from(socket);
-    socket.set_tcp_thin_linear_timeouts(true)?;
-    socket.set_tcp_user_timeout(Some(limits.unacknowledged))
+/// Makes a connection repeat lost packets at a steady pace. The connections of a listener inherit this from it.
+pub fn retransmit_steadily(socket: &impl AsFd) -> io::Result<()> {
+    SockRef::from(socket).set_tcp_thin_linear_timeouts(true)
+}
+
+/// Makes a connection end once its data has been unacknowledged for `limit`.
+pub(super) fn give_up_after(socket: &impl AsFd, limit: Duration) -> io::Result<()> {
+    SockRef::from(socket).set_tcp_user_timeout(Some(limit))
 }
 
 /// Connects to `address` (host:port), trying its IP addresses in turn. It fails once each has failed, and the caller limits
@@ -45,13 +46,12 @@ mod tests {
     use tokio::net::{TcpListener, TcpSocket};
 
     #[tokio::test]
-    async fn an_accepted_connection_inherits_the_options() {
+    async fn an_accepted_connection_inherits_the_steady_pace() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        heal_quickly(&listener, &Limits::default()).unwrap();
+        retransmit_steadily(&listener).unwrap();
         let _dialled = dial(&listener.local_addr().unwrap().to_string()).await.unwrap();
         let (accepted, _) = listener.accept().await.unwrap();
         let accepted = SockRef::from(&accepted);
-        assert_eq!(accepted.tcp_user_timeout().unwrap(), Some(Limits::default().unacknowledged));
         assert!(accepted.tcp_thin_linear_timeouts().unwrap());
     }
 

@@ -36,7 +36,7 @@ impl Node {
         stats: &Arc<ListenerMetrics>,
     ) {
         let _spawn_on_peer_threads = self.peer_threads.enter();
-        if let Err(error) = tls::heal_quickly(&socket, &okno_cluster::Limits::of(&self.settings.raft)) {
+        if let Err(error) = tls::retransmit_steadily(&socket) {
             tracing::warn!(%error, "the links from peers keep the default timers of TCP");
         }
         let limits = ListenerLimits {
@@ -45,8 +45,13 @@ impl Node {
             handshakes_max: 16,
             handshake_timeout: self.settings.peers.handshake_timeout,
         };
-        let incoming =
-            tls::accept(socket, self.sides.peers.clone(), limits, stats.clone(), self.stop_peers.clone());
+        let incoming = tls::accept(
+            socket,
+            self.sides.peers.clone(),
+            limits,
+            stats.clone(),
+            self.close_peer_port.clone(),
+        );
         // Log entries are streamed, so the windows are large enough to avoid waiting for a round trip.
         let window = 8 * 1024 * 1024;
         let server = Server::builder()

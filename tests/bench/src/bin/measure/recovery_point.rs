@@ -125,7 +125,8 @@ async fn start(cluster: &mut Cluster, target: &[&str]) {
     cluster.fill().await;
     let running = &*cluster;
     eventually("a backup", PATIENCE, async || oknoctl(running, &["backup", "now"]).await.result()).await;
-    // After a restart, every node has tables that can rot, and a scrub will find that.
+    // After a restart, every node has tables that can rot. The scrub finds that, unless a cache has their blocks.
+    cluster.set("storage", "block_cache", "0B");
     cluster.set("scrub", "first_after", "15s");
     for node in NODES {
         cluster.terminate(node).await;
@@ -155,7 +156,6 @@ async fn inject(fault: Fault, cluster: &Cluster, node: u64) -> Vec<Rule> {
         Fault::Frozen => cluster.pause(node),
         Fault::Removed => drop(cluster.remove_member(node).await.done()),
         Fault::Quarantined => {
-            // The node has not read its journal since its start, so no cache hides the damage from the scrub.
             for table in corrupt::tables_of(&cluster.entry(node).data, "journal") {
                 let mut bytes = std::fs::read(&table).expect("a table is readable");
                 bytes[100] ^= 1;
