@@ -13,8 +13,8 @@
 
 use super::{
     BOOKINGS_MAX, Booking, BookingState, CASES_PER_TICKET_MAX, CONSULTATIONS_PER_DAY_MAX, Closing,
-    Consultation, Event, Move, Moved, Queue, TICKETS_PER_PREFIX_MAX, Ticket, TicketRef, TicketState,
-    WORK_MAX, WindowRecord,
+    Consultation, Counted, Ending, Event, Move, Moved, Queue, TICKETS_PER_PREFIX_MAX, Ticket, TicketRef,
+    TicketState, WORK_MAX, WindowRecord,
     builder::Builder,
     day::{CLOSE_TIMER, SWEEP_TIMER},
     restored,
@@ -47,6 +47,8 @@ const BOOKINGS_OVER: usize = BOOKINGS_MAX / 4;
 struct Replayer<'a> {
     draft: Builder<'a>,
     repeated: bool,
+    /// If the entry takes a no-show back, the window at which that was counted.
+    no_show_window: Option<&'a str>,
     /// The office's date according to the cluster's clock.
     today: Date,
     now_ms: i64,
@@ -65,6 +67,13 @@ impl Queue {
         let today = local_date(synced.now_ms + AHEAD_MS, at.offset_minutes).max(at.day);
         let meta = EventMeta { time_ms: context.now_ms, origin: context.origin.clone() };
         let mut replay = Replay::<Self>::nothing(done.reply.as_ref());
+        let no_show_window = done.events.iter().find_map(|event| match event {
+            Event::Uncounted { counted, .. } if counted.ending == Ending::DidNotCome => {
+                Some(counted.window.as_str())
+            }
+            _ => None,
+        });
+        expect(no_show_window.is_none_or(is_name), "ticket")?;
         // Most entries have one event and a queue is large, so copy it only if further events follow.
         let (mut queue, mut folded) = (Cow::Borrowed(self), 0);
         for event in &done.events {
@@ -75,6 +84,7 @@ impl Queue {
             let mut replayer = Replayer {
                 draft: queue.draft(&at),
                 repeated: synced.repeated,
+                no_show_window,
                 today,
                 now_ms: synced.now_ms,
                 warning: None,
@@ -286,11 +296,18 @@ impl Replayer<'_> {
         self.give(synced.clone(), revision);
     }
 
-    /// Takes back the count with which the cluster closed a visit that the office continued with `next`.
+    /// Takes back the count with which the cluster ended a visit that the office continued with `next`. The visit ended with
+    /// its day, unless it had been a no-show.
     fn uncount(&mut self, ticket: &Ticket, next: &Moved) {
         let closed =
             Ticket { state: TicketState::Closed { closed_ms: 0, why: Closing::DayOver }, ..ticket.clone() };
-        let counted = self.draft.counted(&closed, if next.what == Move::Called { "" } else { &next.window });
+        let counted = match self.no_show_window.filter(|_| !ticket.state.is_final()) {
+            Some(window) => self
+                .draft
+                .counted(&closed, window)
+                .map(|counted| Counted { ending: Ending::DidNotCome, ..counted }),
+            None => self.draft.counted(&closed, if next.what == Move::Called { "" } else { &next.window }),
+        };
         self.draft.events.extend(
             counted.map(|counted| Event::Uncounted { ticket: closed.ticket, counted: Box::new(counted) }),
         );
