@@ -589,6 +589,16 @@ groups:
           description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
           runbook_url: file:///usr/share/doc/okno/runbooks/access-legacy.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/access-legacy.md
+      - alert: OknoTicketsExhausted
+        expr: 'okno_alarm{kind="TICKETS_EXHAUSTED"} == 1'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: An office has run out of ticket numbers, or a kiosk has taken too many
+          summary_ru: В офисе кончились номера талонов, или терминал выдал их слишком много
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}; oknoctl doctor has the details.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/tickets-exhausted.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/tickets-exhausted.md
       - alert: OknoCalendarMissing
         expr: 'okno_alarm{kind="CALENDAR_MISSING"} == 1'
         for: 15m

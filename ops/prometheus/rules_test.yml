@@ -2158,6 +2158,17 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="OknoAccessLegacy"}', value: 1}
+  - name: the alarm TICKETS_EXHAUSTED is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="TICKETS_EXHAUSTED"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 2m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoTicketsExhausted"}', value: 1}
   - name: the alarm CALENDAR_MISSING is raised
     interval: 1m
     input_series:

@@ -108,7 +108,9 @@ impl Writer {
         }
         match self.kiosk.take_ticket(&self.ledger, office, &self.service.code).await {
             Ok(_) => {}
-            Err(error) if error.reason() == "TICKETS_EXHAUSTED" => return Ok(None),
+            Err(error) if ["TICKETS_EXHAUSTED", "DEVICE_TICKETS_LIMIT"].contains(&error.reason()) => {
+                return Ok(None);
+            }
             Err(error) => return Err(error),
         }
         self.think(random).await;

@@ -348,6 +348,17 @@ const ALL: &[Advice] = &[
         "Read `oknoctl channel show smev` and `oknoctl channel dead-letters smev`, and fix the cause that they name.",
     ),
     advice(
+        "tickets-exhausted",
+        "An office has run out of ticket numbers, or a kiosk has taken too many",
+        "Выключите названный терминал. Талоны может выдавать сотрудник; лишние талоны уберёт администратор.",
+        "Switch the named kiosk off. Staff can issue tickets, and the administrator can remove the needless ones.",
+    )
+    .remedy(
+        Area::Offices,
+        "Найдите, кто берёт талоны (`oknoctl top`), и остановите его; затем уберите его талоны или заведите новую группу.",
+        "Find who takes the tickets with `oknoctl top`, and stop that caller. Then remove its tickets, or add another group.",
+    ),
+    advice(
         "calendar-missing",
         "A production calendar that deadlines need is not loaded",
         "Загрузите производственный календарь на названный год: без него нельзя принять дело, срок которого приходится на этот год.",

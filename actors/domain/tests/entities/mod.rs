@@ -40,6 +40,7 @@ mod queue_guests;
 mod queue_reports;
 mod queue_restored;
 mod queue_script;
+mod queue_shortage;
 mod queue_simulated;
 mod ratings;
 mod receipt_codes;

@@ -159,6 +159,8 @@ kinds! {
     // Grants (R-S1).
     ACCESS_LEGACY: Warning, false, "access-legacy", "Действуют прежние права: порталам и программам обмена без разрешения доступны все дела";
     CALENDAR_MISSING: Warning, false, "calendar-missing", "Не загружен производственный календарь, который нужен для расчёта сроков";
+    // Queues.
+    TICKETS_EXHAUSTED: Alarm, false, "tickets-exhausted", "В офисе кончились номера талонов, или терминал выдал их слишком много";
     // The security log.
     SECURITY_LOG: Alarm, false, "security-log", "Журнал событий безопасности не записывается: чтение персональных данных не выполняется";
     AUDIT_TRAIL_CUT: Alarm, false, "audit-trail", "Из журнала событий безопасности пропали записи: журнал обрезан или заменён";

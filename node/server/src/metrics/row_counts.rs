@@ -1,7 +1,10 @@
 //! Metrics that require reading stored rows: waiting visitors, quarantined entities and dead letters. A
 //! background task counts them periodically, so the cost does not depend on the number of scrapes.
 
-use okno_domain::queue::{Subset, TicketState, WindowState};
+use okno_domain::{
+    queue::{Shortage, Subset, TicketState, WindowState},
+    time::local_date,
+};
 use okno_infra::alarms::{Alarms, Duty};
 use okno_runtime::query::Query;
 use okno_storage::{error::StorageError, priority};
@@ -28,6 +31,8 @@ pub struct RowCounts {
     /// The number of windows in each state, summed over every office's latest day. Closed windows are
     /// excluded.
     pub windows: Vec<(&'static str, u64)>,
+    /// One description for each prefix of which somebody can get no more tickets today.
+    pub ticket_shortages: Vec<String>,
 }
 
 /// Runs `collect` every [`COUNT_INTERVAL`] until `stop` is cancelled, and gives its result to `publish`.
@@ -63,9 +68,16 @@ pub fn collect(query: &Query) -> Result<RowCounts, StorageError> {
         tickets: ["waiting", "called", "in-service", "finished"].map(|state| (state, 0)).to_vec(),
         oldest_waiting_ms: 0,
         windows: ["open", "break", "unattended"].map(|state| (state, 0)).to_vec(),
+        ticket_shortages: Vec::new(),
     };
     for office in query.world().directory.offices() {
         let Some(read) = query.queue(&office.code, Subset::Hall)? else { continue };
+        for Shortage { prefix, device } in read.value.shortages(local_date(now_ms, office.utc_offset_minutes))
+        {
+            let cause =
+                device.map_or("none is left".to_owned(), |device| format!("{device} has had its share"));
+            counts.ticket_shortages.push(format!("office {}, letter {prefix}: {cause}", office.code));
+        }
         // A closed window is not counted, even if its workstation is attached.
         let desks = read
             .value

@@ -12,7 +12,7 @@ use okno_api::middleware::MiddlewareState;
 use okno_domain::command::Class;
 use okno_infra::tls::ListenerMetrics;
 use okno_infra::{
-    alarms::{Duty, kinds},
+    alarms::{Duty, kinds, listing},
     logs,
     metrics::Sample,
 };
@@ -39,6 +39,8 @@ impl Node {
                 let reason =
                     format!("entities in quarantine: {}; `oknoctl journal` names them", counts.quarantined);
                 alarms.set(kinds::ENTITIES_QUARANTINED, (counts.quarantined > 0).then_some(reason));
+                let shortages = counts.ticket_shortages.iter().cloned();
+                alarms.set(kinds::TICKETS_EXHAUSTED, listing("ticket numbers have run short", shortages));
                 *stored.lock() = counts;
             };
             self.tasks.spawn(row_counts::run(query, duty("row counts"), row_counts::collect, publish, stop));

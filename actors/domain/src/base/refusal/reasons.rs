@@ -363,6 +363,9 @@ reasons! {
     TICKET_BOUND FailedPrecondition
         "Талон закреплён за другим окном"
         "The ticket is bound to another window; details name it";
+    DEVICE_TICKETS_LIMIT FailedPrecondition
+        "Это устройство выдало слишком много талонов, по которым никто не пришёл. Талон выдаст сотрудник"
+        "The kiosk or workstation has as many unserved tickets of this prefix as numbers remain today; staff can still issue them";
     KIOSK_REPEATS FailedPrecondition
         "Талон уже выдан"
         "The kiosk repeated the request for a ticket that was just issued; details give the ticket";

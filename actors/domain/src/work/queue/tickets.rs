@@ -129,6 +129,7 @@ impl Queue {
             let group = self.group(visitor.purpose, visitor.service, at.day, at)?;
             let weight = self.weight(visitor.category, at)?;
             self.open_now(at)?;
+            self.expect_share_left(group, at)?;
             (group, weight)
         };
         let weight = weight.max(visitor.weight);

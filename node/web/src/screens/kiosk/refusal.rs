@@ -19,6 +19,7 @@ pub fn address(error: &PageError) -> Option<String> {
     let detail = match error.reason.as_str() {
         reason::OFFICE_CLOSED
         | reason::TICKETS_EXHAUSTED
+        | reason::DEVICE_TICKETS_LIMIT
         | reason::SERVICE_INACTIVE
         | reason::SERVICE_UNKNOWN
         | reason::BOOKING_LATE => "",
@@ -41,7 +42,7 @@ pub async fn show(device: Device, Query(query): Query<RefusalQuery>) -> PageResu
             l.t("Подойдите к сотруднику или приходите завтра.", "Ask the staff, or come tomorrow.")
                 .to_owned(),
         ),
-        (reason::OFFICE_ALONE, _) => (
+        (reason::OFFICE_ALONE | reason::DEVICE_TICKETS_LIMIT, _) => (
             l.t("Этот терминал сейчас не выдаёт талоны", "This kiosk gives no tickets now"),
             l.t("Пожалуйста, подойдите к сотруднику.", "Please ask the staff.").to_owned(),
         ),
