@@ -16,8 +16,8 @@ section! {
         /// The maximum number of open connections. Further connections are closed at once. A certificate with
         /// 32 connections gets another one only while it has fewer than remain free.
         connections_max: usize = 4_096, at_least(1);
-        /// The maximum number of concurrent TLS handshakes. Handshakes are expensive and happen before the
-        /// client is authenticated.
+        /// The maximum number of TLS handshakes that the node computes at once; others wait for their turn. Handshakes
+        /// are expensive and happen before the client is authenticated.
         handshakes_max: usize = 64, at_least(1);
         /// The time limit for a TLS handshake.
         handshake_timeout: Duration = Duration::from_secs(5);

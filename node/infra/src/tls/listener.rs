@@ -21,7 +21,7 @@ use std::{
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream},
-    sync::mpsc,
+    sync::{Semaphore, mpsc},
 };
 use tokio_rustls::TlsAcceptor;
 use tokio_stream::wrappers::ReceiverStream;
@@ -30,6 +30,8 @@ use tokio_util::sync::CancellationToken;
 /// The maximum number of established connections that wait for the gRPC server. The server takes them
 /// immediately, so a small queue is enough.
 const READY_MAX: usize = 32;
+/// The least number of connections that the kernel holds until they are accepted.
+const BACKLOG_MIN: usize = 1_024;
 /// The delay after an accept error, such as running out of file descriptors, so that the loop does not spin.
 const ACCEPT_ERROR_PAUSE: Duration = Duration::from_millis(50);
 /// The time that a rejected caller has to read the TLS alert. Meanwhile, up to [`LINGER_BYTES`] of its input
@@ -41,7 +43,9 @@ const CONNECTIONS_ASSURED: usize = 32;
 
 #[derive(Debug, Clone, Copy)]
 pub struct ListenerLimits {
+    /// The limit of the established connections, and again of those whose handshake has not ended.
     pub connections_max: usize,
+    /// The number of handshakes that the node begins to compute at once. Waiting for a client costs it nothing.
     pub handshakes_max: usize,
     pub handshake_timeout: Duration,
 }
@@ -64,9 +68,15 @@ pub fn accept(
     stop: CancellationToken,
 ) -> impl Stream<Item = io::Result<TlsIo>> {
     let (ready, stream) = mpsc::channel(READY_MAX);
+    // With the default backlog, the kernel drops most of a crowd that connects at once, and each loses a second or more.
+    let backlog = i32::try_from(limits.connections_max.max(BACKLOG_MIN)).unwrap_or(i32::MAX);
+    if let Err(error) = socket2::SockRef::from(&listener).listen(backlog) {
+        tracing::warn!(side = side.name, %error, "the listener keeps its default backlog");
+    }
     tokio::spawn(async move {
         let connections = Shares::new(limits.connections_max, CONNECTIONS_ASSURED);
         let mut handshakes = Handshakes::default();
+        let turns = Arc::new(Semaphore::new(limits.handshakes_max));
         let failures = Arc::new(LogLimiter::default());
         loop {
             let (tcp, remote) = tokio::select! {
@@ -83,13 +93,13 @@ pub fn accept(
             metrics.accepted.fetch_add(1, Ordering::Relaxed);
             let (side, metrics, ready, connections) =
                 (side.clone(), metrics.clone(), ready.clone(), connections.clone());
-            let (handshake, failures) =
-                (handshakes.begin(remote.ip(), limits.handshakes_max), failures.clone());
+            let handshake = handshakes.begin(remote.ip(), limits.connections_max.max(limits.handshakes_max));
+            let (failures, turns) = (failures.clone(), turns.clone());
             tokio::spawn(async move {
                 let verified_with = side.active();
                 let attempt = tokio::time::timeout(
                     limits.handshake_timeout,
-                    accept_tls(verified_with.server.clone(), tcp),
+                    accept_tls(verified_with.server.clone(), tcp, &turns),
                 );
                 let (outcome, refused) = capture_rejected(async {
                     tokio::select! {
@@ -176,10 +186,16 @@ impl Handshakes {
 async fn accept_tls(
     config: Arc<rustls::ServerConfig>,
     tcp: TcpStream,
+    turns: &Semaphore,
 ) -> io::Result<tokio_rustls::server::TlsStream<TcpStream>> {
     // Disable Nagle's algorithm: commits are answered one by one, and small responses must not wait for more
     // data.
     tcp.set_nodelay(true)?;
+    tcp.readable().await?;
+    // Each round of the scheduler lets only some handshakes through, so that calls do not queue behind a whole crowd's.
+    let turn = turns.acquire().await;
+    tokio::task::yield_now().await;
+    drop(turn);
     match TlsAcceptor::from(config).accept(tcp).into_fallible().await {
         Ok(stream) => Ok(stream),
         Err((error, tcp)) => {

@@ -45,6 +45,10 @@ const LIMITS: ListenerLimits =
 /// Connects with the client certificate in `section`. In TLS 1.3, a rejection may surface only on the first
 /// read.
 async fn connect(address: SocketAddr, section: &TlsSection) -> std::io::Result<TlsStream<TcpStream>> {
+    shake_hands(TcpStream::connect(address).await?, section).await
+}
+
+async fn shake_hands(tcp: TcpStream, section: &TlsSection) -> std::io::Result<TlsStream<TcpStream>> {
     // The client's verification of the server is not under test, so it accepts any certificate.
     let material = super::Material::load("clients", section).expect("loaded");
     let provider = okno_pki::provider();
@@ -55,7 +59,6 @@ async fn connect(address: SocketAddr, section: &TlsSection) -> std::io::Result<T
         .with_custom_certificate_verifier(Arc::new(AcceptAny))
         .with_client_auth_cert(material.chain(), material.key())
         .expect("a certificate");
-    let tcp = TcpStream::connect(address).await?;
     let name = ServerName::try_from("localhost").expect("a name");
     TlsConnector::from(Arc::new(config)).connect(name, tcp).await
 }
@@ -325,6 +328,24 @@ async fn idle_connections_block_no_other_client() {
     }
     let _stream = connect(server.address, &operator.section).await.expect("an honest client comes in");
     accepted(&mut server).await;
+}
+
+#[tokio::test]
+async fn a_crowd_whose_handshakes_take_long_gets_in_at_the_first_try() {
+    let directory = tempfile::tempdir().expect("directory");
+    let ours = Authority::new(directory.path(), "ours");
+    let limits = ListenerLimits { connections_max: 100, ..LIMITS };
+    let mut server = server(&ours.issue("server", &["okno://kuzbass/peer/1"], 1).section, limits).await;
+    let operator = ours.issue("operator", &["okno://kuzbass/operator/one"], 2);
+    // All connect before the first goes on, as they do behind a slow link.
+    let mut crowd = Vec::new();
+    for _ in 0..limits.handshakes_max * 10 {
+        crowd.push(TcpStream::connect(server.address).await.expect("tcp"));
+    }
+    for tcp in crowd.into_iter().rev() {
+        let _stream = shake_hands(tcp, &operator.section).await.expect("let in");
+        accepted(&mut server).await;
+    }
 }
 
 #[tokio::test]
