@@ -135,7 +135,8 @@ fn overview(page: &mut String, drills: &[DrillReport]) {
     page.push_str(
         "<section><h2>Drills</h2><div class=\"wide\"><table class=\"summary\"><thead><tr><th>Drill</th>\
          <th>Verdict</th><th class=\"n\">Acknowledged</th><th class=\"n\">Lost</th><th class=\"n\">Twice</th>\
-         <th class=\"n\">Downtime</th><th class=\"n\">Redundant again</th><th class=\"n\">Invariants</th>\
+         <th class=\"n\">Downtime</th><th class=\"n\">After the fault</th>\
+         <th class=\"n\">Redundant again</th><th class=\"n\">Invariants</th>\
          <th>Writes over time</th></tr></thead><tbody>",
     );
     for (at, drill) in drills.iter().enumerate() {
@@ -146,7 +147,7 @@ fn overview(page: &mut String, drills: &[DrillReport]) {
             page,
             "<tr class=\"{}\"><td><a href=\"#drill-{at}\">{}</a></td><td>{}</td><td class=\"n\">{}</td>\
              <td class=\"n{}\">{}</td><td class=\"n{}\">{}</td><td class=\"n\">{}</td><td class=\"n\">{}</td>\
-             <td class=\"n{}\">{held} of {}</td><td>{}</td></tr>",
+             <td class=\"n\">{}</td><td class=\"n{}\">{held} of {}</td><td>{}</td></tr>",
             class(drill.verdict),
             Escaped(&drill.name),
             badge(drill.verdict),
@@ -156,6 +157,7 @@ fn overview(page: &mut String, drills: &[DrillReport]) {
             bad(drill.duplicated),
             number(drill.duplicated),
             millis(drill.downtime_ms),
+            millis(drill.after_fault_ms),
             millis(drill.redundancy_ms),
             bad((drill.invariants.len() - held) as u64),
             drill.invariants.len(),
@@ -164,7 +166,7 @@ fn overview(page: &mut String, drills: &[DrillReport]) {
     }
     page.push_str(
         "</tbody></table></div><p class=\"note\">Downtime: the longest time without an acknowledged write around \
-         the fault. Redundant again: from the fault until every node had caught up.</p></section>",
+         the fault. After the fault: from its end until the next write. Redundant again: from the fault until every node had caught up.</p></section>",
     );
 }
 
@@ -212,6 +214,7 @@ fn article(page: &mut String, at: usize, drill: &DrillReport) {
             tile(page, "there twice", &count(drill.duplicated), bad(drill.duplicated));
         }
         tile(page, "downtime", &millis(drill.downtime_ms), "");
+        tile(page, "after the fault", &millis(drill.after_fault_ms), "");
         tile(page, "redundant again", &millis(drill.redundancy_ms), "");
         page.push_str("</dl>");
     }

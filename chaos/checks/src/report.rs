@@ -37,6 +37,10 @@ pub struct DrillReport {
     pub duplicated: u64,
     /// The longest time without an acknowledged write around the fault.
     pub downtime_ms: Option<u64>,
+    /// The longest time from the end of a fault until the next acknowledged write. Unlike the downtime, it leaves out
+    /// how long the drill kept the fault up.
+    #[serde(default)]
+    pub after_fault_ms: Option<u64>,
     /// The time from the fault until every node had caught up again.
     pub redundancy_ms: Option<u64>,
     /// The number of errors that clients saw, by reason code.
@@ -73,6 +77,7 @@ impl DrillReport {
             lost: 0,
             duplicated: 0,
             downtime_ms: None,
+            after_fault_ms: None,
             redundancy_ms: None,
             errors: BTreeMap::new(),
             injected: BTreeMap::new(),

@@ -80,6 +80,9 @@ pub fn line(report: &DrillReport) -> String {
             Some(live) => format!(" RPO {}, RTO {}", ms(live.rpo_ms), ms(live.rto_ms)),
             None => format!(" down {}, redundant after {}", ms(report.downtime_ms), ms(report.redundancy_ms)),
         });
+        if report.after_fault_ms.is_some() {
+            text.push_str(&format!("; a write {} after the fault's end", ms(report.after_fault_ms)));
+        }
         text.push_str(&format!("; {:.1} s", report.took_ms as f64 / 1_000.0));
     }
     for result in &report.promises {

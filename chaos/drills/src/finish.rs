@@ -77,6 +77,7 @@ fn measure(bench: &mut Bench, report: &mut DrillReport, record: &Record, ended: 
     report.timeline = timeline(bench, &record.acknowledged);
     report.downtime_ms = downtime(bench, &record.acknowledged, ended)
         .map(|gap| u64::try_from(gap.as_millis()).unwrap_or(u64::MAX));
+    report.after_fault_ms = after_fault_ms(bench, &record.acknowledged);
     let mut took: Vec<Duration> = record.acknowledged.iter().map(|write| write.ended - write.begun).collect();
     took.sort();
     if let (Some(median), Some(last)) = (took.get(took.len() / 2), took.last()) {
@@ -112,6 +113,15 @@ fn downtime(bench: &Bench, writes: &[Acknowledged], ended: Instant) -> Option<Du
     moments.push(ended);
     moments.sort();
     moments.windows(2).filter(|pair| pair[1] > first).map(|pair| pair[1] - pair[0]).max()
+}
+
+/// Returns the longest time from the end of a fault until the next acknowledged write.
+fn after_fault_ms(bench: &Bench, writes: &[Acknowledged]) -> Option<u64> {
+    let ends = bench.marks.iter().filter_map(|mark| mark.until_ms);
+    ends.filter_map(|end_ms| {
+        writes.iter().filter_map(|write| bench.ms(write.ended).checked_sub(end_ms)).min()
+    })
+    .max()
 }
 
 fn memory(resident: &BTreeMap<u64, u64>) -> CheckResult {
