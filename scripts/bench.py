@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """Measures a development cluster on loopback, and stops what it started (docs/operator/performance.md).
 
-versus  Okno and etcd in turns: durable writes and linearizable reads, with processor time for every process
-audit   reads on two clusters in turns, with and without their audit records
-day     a large region's day; what follows `day` goes to `oknoctl bench day`
+versus    Okno and etcd in turns: durable writes and linearizable reads, with processor time for every process
+failover  the pause in writes when the leader of Okno or of etcd is lost
+overload  floods of Okno and of etcd; what follows `overload` goes to `oknoctl bench overload`
+audit     reads on two clusters in turns, with and without their audit records
+day       a large region's day; what follows `day` goes to `oknoctl bench day`
 """
 
 import argparse
@@ -19,6 +21,9 @@ import subprocess
 import sys
 import tempfile
 import time
+import types
+
+import bench_faults
 
 TICK = os.sysconf("SC_CLK_TCK")
 
@@ -77,7 +82,7 @@ class Okno:
 class Etcd:
     """Three members with Okno's certificates, mutual TLS on both sides, and etcd's default durability."""
 
-    def __init__(self, stack, okno, folder, program: str):
+    def __init__(self, stack, okno, folder, program: str, timers=()):
         program = shutil.which(program) or sys.exit(f"bench: there is no {program}; `make bench` installs Debian's etcd")
         self.version = subprocess.run([program, "--version"], check=True, capture_output=True, text=True).stdout.split()[2]
         folder = pathlib.Path(tempfile.mkdtemp(dir=folder))
@@ -85,7 +90,7 @@ class Etcd:
             ports = [held.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(6)]
         urls = [f"https://127.0.0.1:{port}" for port in ports]
         members = ",".join(f"m{n}={urls[3 + n]}" for n in range(3))
-        authorities, self.pids = okno.file["authorities"], []
+        authorities, self.processes = okno.file["authorities"], []
         for n, node in enumerate(okno.file["nodes"]):
             flags = {
                 "name": f"m{n}", "data-dir": folder / f"etcd-{n}", "initial-cluster": members,
@@ -95,13 +100,15 @@ class Etcd:
                 "trusted-ca-file": authorities["clients"]["certificate"], "client-cert-auth": "true",
                 "peer-cert-file": node["peer"]["certificate"], "peer-key-file": node["peer"]["key"],
                 "peer-trusted-ca-file": authorities["peers"]["certificate"], "peer-client-cert-auth": "true",
-                "enable-grpc-gateway": "false", "quota-backend-bytes": 8 << 30,
+                "enable-grpc-gateway": "false", "quota-backend-bytes": 8 << 30, **dict(timers),
             }
             command = [program, *(f"--{flag}={value}" for flag, value in flags.items())]
-            self.pids.append(stack.enter_context(running(command, folder / f"etcd-{n}.log")).pid)
+            self.processes.append(stack.enter_context(running(command, folder / f"etcd-{n}.log")))
+        self.pids = [process.pid for process in self.processes]
         logs = [folder / f"etcd-{n}.log" for n in range(3)]
         wait_for("the start of etcd", lambda: all("ready to serve" in log.read_text() for log in logs), 30)
-        self.bench = [*okno.bench, "--etcd", ",".join(url.removeprefix("https://") for url in urls[:3])]
+        self.flags = ["--etcd", ",".join(url.removeprefix("https://") for url in urls[:3])]
+        self.bench = [*okno.bench, *self.flags]
 
 
 def settle(pids):
@@ -141,8 +148,7 @@ def versus(stack: contextlib.ExitStack, okno: Okno, folder: pathlib.Path, option
         "|---|---|---|---|---|---|---|---|---|---|",
     ]
     for op in options.op.split(","):
-        # The library multiplexes only commands.
-        transports = ["unary", "library"] if op == "write" else ["unary"]
+        transports = ["unary", "library"]
         for clients in map(int, options.clients.split(",")):
             print(f"{op} with {clients} clients: {options.rounds} turns each", file=sys.stderr)
             turns: dict[str, list] = {name: [] for name in [*transports, "etcd"]}
@@ -199,6 +205,30 @@ def audit(stack: contextlib.ExitStack, okno: Okno, folder: pathlib.Path, options
     return runs
 
 
+def with_faults(folder: pathlib.Path, options: argparse.Namespace) -> list:
+    live, pristine = folder / "okno", folder / "pristine"
+    subprocess.run([options.binaries / "okno", "dev", "--once", "--dir", live], check=True, capture_output=True)
+    file = json.loads((live / "dev.json").read_text())
+    with open(live / "oknoctl.toml", "a") as context:
+        context.write('\n[identity.portal]\ncert = "{certificate}"\nkey = "{key}"\n'.format(**file["identities"]["portal/region"]))
+    subprocess.run(["cp", "-a", live, pristine], check=True)
+    okno = types.SimpleNamespace(file=file, bench=[options.binaries / "oknoctl", "--config", live / "oknoctl.toml", "bench"])
+
+    @contextlib.contextmanager
+    def fresh_etcd():
+        with contextlib.ExitStack() as stack:
+            own = stack.enter_context(tempfile.TemporaryDirectory(dir=folder))
+            etcd = Etcd(stack, okno, own, options.etcd[-1], bench_faults.ETCD_TIMERS)
+            yield bench_faults.Members(okno.bench, etcd.flags, etcd.processes, [])
+
+    systems = {"Okno": lambda: bench_faults.fresh_okno(options.binaries, live, pristine)}
+    if options.etcd:
+        systems["etcd"] = fresh_etcd
+    if options.what == "overload":
+        return bench_faults.overload(systems, options.seconds, options.flags)
+    return bench_faults.failover(systems, options.faults.split(","), options.failovers)
+
+
 def day(okno, flags):
     before, began = [processor_seconds(pid) for pid in okno.pids], time.monotonic()
     code = subprocess.run([*okno.bench, "day", "--trial-cluster", *flags], check=False).returncode
@@ -214,20 +244,25 @@ def main():
     parser.add_argument("--clients", default=os.environ.get("CLIENTS", "1,64,256"))
     parser.add_argument("--seconds", type=int, default=int(os.environ.get("SECONDS_PER_RUN", 20)), help="of a turn, 2 at least")
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--etcd", action="append", help="a program to compare with; of several, the faster counts")
+    parser.add_argument("--failovers", type=int, default=int(os.environ.get("FAILOVERS", 20)), help="the rounds of each fault")
+    parser.add_argument("--faults", default=",".join(bench_faults.FAULTS))
+    parser.add_argument("--etcd", action="append", help="a program to compare with; of several, the faster counts, and with faults the last")
     parser.add_argument("--json", type=pathlib.Path, help="write every run into this file")
-    parser.add_argument("what", choices=["versus", "audit", "day"])
+    parser.add_argument("what", choices=["versus", "failover", "overload", "audit", "day"])
     parser.add_argument("flags", nargs=argparse.REMAINDER)
     options = parser.parse_args()
-    if options.seconds < 2 or options.rounds < 1 or (options.flags and options.what != "day"):
+    if options.seconds < 2 or options.rounds < 1 or (options.flags and options.what not in ("day", "overload")):
         parser.error("expected 2 seconds and 1 round at least, and options before the measurement's name")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="okno-bench.")))
-        okno = Okno(stack, options.binaries, folder)
-        if options.what == "day":
-            day(okno, options.flags)
-        runs = {"versus": versus, "audit": audit}[options.what](stack, okno, folder, options)
+        if options.what in ("failover", "overload"):
+            runs = with_faults(folder, options)
+        else:
+            okno = Okno(stack, options.binaries, folder)
+            if options.what == "day":
+                day(okno, options.flags)
+            runs = {"versus": versus, "audit": audit}[options.what](stack, okno, folder, options)
     if options.json:
         options.json.write_text(json.dumps(runs, indent=1))
 

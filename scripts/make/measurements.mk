@@ -6,17 +6,19 @@ dist-node: setup-source ## build only an optimised `okno`, incrementally and wit
 dist-measure: setup-source setup-test ## build the shipped programs and the measurement tools, optimised
 	$(OPTIMISED) cargo build --locked --profile dist $(SHIPPED) -p okno-e2e -p okno-bench -p okno-runtime --bins --example call_next
 
-bench: dist ## compare Okno with etcd: durable writes and linearizable reads at 1, 64 and 256 clients; 20 minutes
+bench: dist ## compare Okno with etcd: writes and reads at 1, 64 and 256 clients, failover and overload; 40 minutes
 	@sh scripts/setup.sh bench
 	sh scripts/etcd.sh $(TOOLS)/etcd-3.5
-	python3 scripts/bench.py --etcd etcd --etcd $(TOOLS)/etcd-3.5/etcd $(DIST) versus
+	for part in versus failover overload; do \
+		python3 -B scripts/bench.py --etcd etcd --etcd $(TOOLS)/etcd-3.5/etcd $(DIST) $$part || exit; \
+	done
 
 bench-growth: dist-measure ## measure writes, memory and background work with 100,000 and 1,000,000 cases on disk
 	$(DIST)/measure archive
 
 bench-day: dist ## replay an hour of a large region's day in 15 minutes
 	@sh scripts/setup.sh python
-	python3 scripts/bench.py $(DIST) day --visitors 10000 --cases 6000
+	python3 -B scripts/bench.py $(DIST) day --visitors 10000 --cases 6000
 
 measure-operations: dist-measure ## measure maintenance, backups and restores: 30 minutes on an idle host
 	sh scripts/measure-operations.sh $(DIST)

@@ -14,7 +14,7 @@ use rustls::{
     ClientConfig, RootCertStore,
     pki_types::{CertificateDer, ServerName, pem::PemObject},
 };
-use std::{io, sync::Arc};
+use std::{io, sync::Arc, time::Duration};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsConnector, client::TlsStream};
 
@@ -98,18 +98,17 @@ pub async fn members(addresses: &[String], files: &TlsFiles) -> Result<(Vec<Serv
     Ok((members, leader.ok_or_else(|| Failure::Broken("no member of etcd leads".to_owned()))?))
 }
 
-pub async fn put(link: &Link, key: &str) -> Result<(), Class> {
+pub async fn put(link: &Link, key: &str, timeout: Duration) -> Result<(), Class> {
     let pair = KeyValue {
         key: key.to_owned().into(),
         value: Bytes::from_static(sample::prose(VALUE_BYTES).as_bytes()),
     };
-    link.send("/etcdserverpb.KV/Put", Effect::Mutates, pair, OPERATION_TIMEOUT).await
+    link.send("/etcdserverpb.KV/Put", Effect::Mutates, pair, timeout).await
 }
 
 /// Reads a key. A missing key counts as a refusal.
-pub async fn get(link: &Link, key: &str) -> Result<(), Class> {
+pub async fn get(link: &Link, key: &str, timeout: Duration) -> Result<(), Class> {
     let range = KeyValue { key: key.to_owned().into(), value: Bytes::new() };
-    let found: RangeResponse =
-        link.send("/etcdserverpb.KV/Range", Effect::Reads, range, OPERATION_TIMEOUT).await?;
+    let found: RangeResponse = link.send("/etcdserverpb.KV/Range", Effect::Reads, range, timeout).await?;
     if found.count == 1 { Ok(()) } else { Err(Class::Refused) }
 }

@@ -7,8 +7,8 @@
 use super::etcd;
 use bytes::{BufMut, Bytes};
 use h2::client::SendRequest;
-use http::{HeaderValue, Request, Uri, header, uri::PathAndQuery};
-use okno_client::{Call, Class, Connector, Effect, classify};
+use http::{HeaderMap, HeaderValue, Request, Uri, header, uri::PathAndQuery};
+use okno_client::{Call, Class, Connector, Effect, classify, retry::Reading};
 use std::{cell::RefCell, io, time::Duration};
 use tokio::{sync::Mutex, task::JoinHandle};
 use tonic::Status;
@@ -42,12 +42,20 @@ pub struct Link {
     /// The sender, and the task that ends with its connection.
     sender: RefCell<Option<(SendRequest<Bytes>, JoinHandle<()>)>>,
     opening: Mutex<()>,
+    /// The details of the last error with its class. A flood gets the same ones thousands of times a second.
+    last_error: RefCell<Option<(HeaderValue, Class)>>,
 }
 
 impl Link {
     pub fn new(server: Server) -> Result<Self, http::uri::InvalidUri> {
         let origin = Uri::try_from(format!("https://{}", server.address()))?;
-        Ok(Self { server, origin, sender: RefCell::new(None), opening: Mutex::new(()) })
+        Ok(Self {
+            server,
+            origin,
+            sender: RefCell::new(None),
+            opening: Mutex::new(()),
+            last_error: RefCell::new(None),
+        })
     }
 
     pub fn address(&self) -> &str {
@@ -126,24 +134,41 @@ impl Link {
             Ok(Ok(frame)) => {
                 frame.get(PREFIX_BYTES..).and_then(|message| R::decode(message).ok()).ok_or(Class::Unknown)
             }
-            Ok(Err(status)) => {
-                let classified = classify(&status, effect);
-                tracing::debug!(
-                    method = path,
-                    reason = classified.problem.reason,
-                    text = classified.problem.message,
-                    "failed"
-                );
-                Err(classified.class)
+            Ok(Err(Failed::Status(headers))) => Err(self.class_of(&headers, path, effect)),
+            Ok(Err(Failed::Broken(error))) => {
+                Err(classify(&Status::from_error(Box::new(error)), effect).class)
             }
             Err(_) => Err(Class::Unknown),
         }
     }
+
+    fn class_of(&self, headers: &HeaderMap, method: &str, effect: Effect) -> Class {
+        let details = headers.get("grpc-status-details-bin");
+        if let Some((_, class)) = self.last_error.borrow().as_ref().filter(|(last, _)| Some(last) == details)
+        {
+            return *class;
+        }
+        let status = Status::from_header_map(headers)
+            .unwrap_or_else(|| Status::unknown("the call ended without a status"));
+        let Reading { class, problem, .. } = classify(&status, effect);
+        tracing::debug!(method, reason = problem.reason, text = problem.message, "failed");
+        // "Unknown" would depend on the call's effect.
+        if problem.retry_after.is_some() {
+            *self.last_error.borrow_mut() = details.map(|details| (details.clone(), class));
+        }
+        class
+    }
+}
+
+enum Failed {
+    /// The headers or trailers that have the status.
+    Status(HeaderMap),
+    Broken(h2::Error),
 }
 
 /// Makes one unary call with a framed message, and returns the framed response.
-async fn exchange(sender: SendRequest<Bytes>, head: Request<()>, frame: Bytes) -> Result<Vec<u8>, Status> {
-    let broken = |error: h2::Error| Status::from_error(Box::new(error));
+async fn exchange(sender: SendRequest<Bytes>, head: Request<()>, frame: Bytes) -> Result<Vec<u8>, Failed> {
+    let broken = Failed::Broken;
     let (response, mut stream) =
         sender.ready().await.map_err(broken)?.send_request(head, false).map_err(broken)?;
     stream.send_data(frame, true).map_err(broken)?;
@@ -157,5 +182,5 @@ async fn exchange(sender: SendRequest<Bytes>, head: Request<()>, frame: Bytes) -
     if last.get("grpc-status").is_some_and(|code| code == "0") {
         return Ok(frame);
     }
-    Err(Status::from_header_map(&last).unwrap_or_else(|| Status::unknown("the call ended without a status")))
+    Err(Failed::Status(last))
 }

@@ -7,11 +7,13 @@
 //! The load generator shares the host with the cluster it measures, so it runs on one thread with lightweight
 //! connections. It never retries; a failed operation is counted by error class. Like the client library, it
 //! sends writes to the leader and reads to all nodes. With `--transport library` it calls through the library
-//! itself, which carries concurrent commands on one stream.
+//! itself, which carries concurrent small calls on one stream.
 
 mod day;
 mod etcd;
+mod gaps;
 mod link;
+mod overload;
 mod report;
 
 pub use report::{Errors, Report, Run};
@@ -105,6 +107,12 @@ pub enum Workload {
     /// Simulate a region's working day at high speed, to size hosts; its fictional offices and cases are
     /// never removed, so use a trial cluster
     Day(day::DayArgs),
+    /// Flood the cluster as the identity `portal` beside a clerk; for `make bench`
+    #[command(hide = true)]
+    Overload(overload::OverloadArgs),
+    /// Report the longest time without an acknowledged write; for `make bench`
+    #[command(hide = true)]
+    Gaps(gaps::GapsArgs),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -135,20 +143,15 @@ impl Op {
 /// Runs every requested combination of operation and client count, and prints the report.
 pub async fn run(connection: &Connection, args: BenchArgs, format: Format) -> Result<(), Failure> {
     let client = connection.client(Some("operator"))?;
-    if let Some(Workload::Day(day)) = &args.other {
-        return day::run(&connection.client(None)?, &client, day, format).await;
+    match &args.other {
+        Some(Workload::Day(day)) => return day::run(&connection.client(None)?, &client, day, format).await,
+        Some(Workload::Overload(overload)) => return overload::run(connection, overload).await,
+        Some(Workload::Gaps(gaps)) => return gaps::run(connection, gaps).await,
+        None => {}
     }
-    let (settings, chosen) = (client.settings(), connection.endpoint(&client).await?);
-    let (servers, leader, place) = if args.etcd.is_empty() {
-        let files = Arc::new(settings.tls.clone());
-        let server =
-            |address| Connector::new(address, Arc::clone(&files), &settings.cluster).map(Server::Okno);
-        let servers = client.endpoints().map(server).collect::<Result<Vec<_>, _>>()?;
-        (servers, client.find_leader().await, Some(place(&client, &args).await?))
-    } else {
-        let (members, leader) = etcd::members(&args.etcd, &settings.tls).await?;
-        (members, Some(leader), None)
-    };
+    let chosen = connection.endpoint(&client).await?;
+    let Site { servers, leader, place } =
+        Site::find_at(&client, &args.etcd, (&args.office, &args.service)).await?;
     if args.leader_only && leader.is_none() {
         return Err(Failure::Usage("--leader-only: no endpoint is known to lead".to_owned()));
     }
@@ -184,14 +187,61 @@ pub async fn run(connection: &Connection, args: BenchArgs, format: Format) -> Re
     Ok(())
 }
 
+/// The cluster that is measured.
+struct Site {
+    servers: Vec<Server>,
+    /// The leader's position among `servers`.
+    leader: Option<usize>,
+    /// It is `None` for etcd.
+    place: Option<CaseScope>,
+}
+
+/// The office and the service that the user has chosen, if any.
+type Chosen<'a> = (&'a Option<String>, &'a Option<String>);
+
+impl Site {
+    async fn find(client: &Client, etcd: &[String]) -> Result<Self, Failure> {
+        Self::find_at(client, etcd, (&None, &None)).await
+    }
+
+    /// Connects to the members of etcd if any are given, and otherwise to the client's cluster.
+    async fn find_at(client: &Client, etcd: &[String], chosen: Chosen<'_>) -> Result<Self, Failure> {
+        if !etcd.is_empty() {
+            let (servers, leader) = etcd::members(etcd, &client.settings().tls).await?;
+            return Ok(Self { servers, leader: Some(leader), place: None });
+        }
+        let (servers, place) = (Self::servers(client)?, place(client, chosen).await?);
+        Ok(Self { servers, leader: client.find_leader().await, place: Some(place) })
+    }
+
+    fn servers(client: &Client) -> Result<Vec<Server>, Failure> {
+        let (settings, files) = (client.settings(), Arc::new(client.settings().tls.clone()));
+        let server =
+            |address| Connector::new(address, Arc::clone(&files), &settings.cluster).map(Server::Okno);
+        Ok(client.endpoints().map(server).collect::<Result<_, _>>()?)
+    }
+}
+
 /// The office and service for which the benchmark opens cases.
 struct CaseScope {
     office: String,
     service: String,
 }
 
-async fn place(client: &Client, args: &BenchArgs) -> Result<CaseScope, Failure> {
-    let chosen = match &args.office {
+impl CaseScope {
+    /// Returns the request that opens a case for the made-up applicant with this number.
+    fn opening(&self, applicant: usize) -> OpenCaseRequest {
+        OpenCaseRequest {
+            office: self.office.clone(),
+            service: self.service.clone(),
+            applicants: vec![sample::applicant(u32::try_from(applicant).unwrap_or(u32::MAX))],
+            ..Default::default()
+        }
+    }
+}
+
+async fn place(client: &Client, (office, service): Chosen<'_>) -> Result<CaseScope, Failure> {
+    let chosen = match office {
         Some(office) => Some(office.clone()),
         // GetSession refuses an identity that cannot have an account. Other failures recur in the next call.
         None => {
@@ -207,7 +257,7 @@ async fn place(client: &Client, args: &BenchArgs) -> Result<CaseScope, Failure> 
             first.ok_or_else(|| Failure::Usage("the directory has no office: give --office".to_owned()))?.code
         }
     };
-    let service = match &args.service {
+    let service = match service {
         Some(service) => service.clone(),
         None => {
             let services =
@@ -270,7 +320,10 @@ impl Bench<'_> {
     async fn measure(&self, op: Op, clients: u32, servers: &[Server]) -> Result<Run, Failure> {
         let count = clients as usize;
         let callers = match self.args.transport {
-            Transport::Unary => Caller::links(servers, count.min(self.args.connections as usize)).await?,
+            Transport::Unary => {
+                let links = Caller::connect(servers, count.min(self.args.connections as usize)).await?;
+                links.into_iter().map(Caller::Link).collect()
+            }
             Transport::Library => Caller::library(servers, self.client.settings())?,
         };
         let own = count * CASES_PER_CLIENT;
@@ -331,15 +384,7 @@ impl Bench<'_> {
     }
 
     fn open_request(&self, n: usize) -> Option<OpenCaseRequest> {
-        self.place.as_ref().map(|place| OpenCaseRequest {
-            meta: None,
-            office: place.office.clone(),
-            service: place.service.clone(),
-            applicants: vec![sample::applicant(u32::try_from(n).unwrap_or(u32::MAX))],
-            ticket: None,
-            note: String::new(),
-            ..Default::default()
-        })
+        self.place.as_ref().map(|place| place.opening(n))
     }
 }
 
@@ -386,12 +431,12 @@ enum Caller {
 
 impl Caller {
     /// Opens `count` connections, spread over the servers.
-    async fn links(servers: &[Server], count: usize) -> Result<Vec<Self>, Failure> {
+    async fn connect(servers: &[Server], count: usize) -> Result<Vec<Rc<Link>>, Failure> {
         let mut links = Vec::new();
         for server in servers.iter().cycle().take(count) {
             let link = Link::new(server.clone()).map_err(|error| Failure::Usage(error.to_string()))?;
             link.connect().await.map_err(|error| Failure::Broken(format!("{}: {error}", link.address())))?;
-            links.push(Self::Link(Rc::new(link)));
+            links.push(Rc::new(link));
         }
         Ok(links)
     }
@@ -421,8 +466,8 @@ impl Caller {
 
     async fn etcd(&self, op: Op, key: &str) -> Result<(), Class> {
         match (self, op) {
-            (Self::Link(link), Op::Write) => etcd::put(link, key).await,
-            (Self::Link(link), Op::Read) => etcd::get(link, key).await,
+            (Self::Link(link), Op::Write) => etcd::put(link, key, OPERATION_TIMEOUT).await,
+            (Self::Link(link), Op::Read) => etcd::get(link, key, OPERATION_TIMEOUT).await,
             (Self::Library { .. }, _) => unreachable!("--transport conflicts with --etcd"),
         }
     }
