@@ -9,6 +9,11 @@ const UNIT_MIN: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
+    /// The bounds of the election timeout.
+    pub election_min: Duration,
+    pub election_max: Duration,
+    /// The shortest silence after which a follower suspects its leader, or `None` if only the election timeout applies.
+    pub silence: Option<Duration>,
     /// The time for which the candidates of an early election are ranked. A starting node listens as long for a leader.
     pub ranking: Duration,
     /// An unconfirmed ReadIndex is repeated after this time, since raft may have dropped it. A late answer still counts.
@@ -36,7 +41,11 @@ pub struct Limits {
 impl Limits {
     pub fn of(raft: &RaftSection) -> Self {
         let unit = raft.election_min.max(raft.election_max / 2).max(UNIT_MIN);
+        let silence = raft.silence_min.unwrap_or(unit * 2 / 5);
         Self {
+            election_min: raft.election_min,
+            election_max: raft.election_max,
+            silence: (!silence.is_zero() && silence < raft.election_min).then_some(silence),
             ranking: unit * 2 / 5,
             read_round: unit / 2,
             vote: unit,

@@ -97,6 +97,11 @@ section! {
         /// The upper bound of the randomised election timeout. It must be at least two ticks more than
         /// `election_min`.
         election_max: Duration = Duration::from_millis(1_000);
+        /// A follower starts an election early if it hears nothing from the leader for this long, or for four times
+        /// the longest such gap of the last ten minutes if that is more. Unless it is set, it is 200 ms with the default
+        /// election timeout, and grows with that. It must be at least 200 ms; `0s` leaves a frozen leader to the
+        /// election timeout.
+        silence_min: Option<Duration> = None;
         /// How long the log is retained for an unreachable member. A member that is away for longer catches
         /// up from a snapshot of the database. Unless it is set, it is a week, and ten minutes during a purge.
         keep_log_for: Option<Duration> = None;
@@ -127,6 +132,10 @@ fn check_timings(raft: &RaftSection) -> Result<(), InvalidSetting> {
             "election_max",
             "expected at least two ticks more than raft.election_min",
         ));
+    }
+    if raft.silence_min.is_some_and(|silence| !silence.is_zero() && silence < Duration::from_millis(200)) {
+        let expected = "expected 0s, or at least 200ms, which TCP takes to send a lost packet again";
+        return Err(InvalidSetting::new("silence_min", expected));
     }
     Ok(())
 }

@@ -228,6 +228,7 @@ impl Opened {
         threads.push(thread(&hub, "okno-digest", move || digest_thread(&digest_hub, &views))?);
         let dog_hub = hub.clone();
         threads.push(thread(&hub, "okno-watchdog", move || watchdog::run(&dog_hub))?);
+        tokio::spawn(crate::shell::pulse::run(hub.clone(), transport.clone()));
         tokio::spawn(gossip(hub.clone(), transport));
         Ok(Arc::new(ClusterHandle::new(hub, self.cluster, threads)))
     }

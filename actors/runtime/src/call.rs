@@ -73,9 +73,9 @@ pub enum SystemResult {
 pub enum Cause {
     /// No leader, or leadership ended before the command was proposed.
     NoLeader,
-    /// The shard or the raft thread is full.
+    /// The leader has no place for the call ([`crate::admission`]), or the raft thread is full.
     Overloaded,
-    /// The entity has reached its limit of commands in flight.
+    /// The entity has too many commands in flight. Only a leader of 0.4.0 or earlier says so.
     EntityBusy,
     /// The entity panicked; it is rebuilt from storage.
     EntityFailed,

@@ -120,6 +120,17 @@ pub struct CourierMetrics {
     pub dead_lettered: u64,
 }
 
+impl CourierMetrics {
+    /// Returns the number of messages that wait because the courier has all that it may have in flight.
+    pub const fn backlog(&self) -> usize {
+        if self.in_flight < IN_FLIGHT_MAX {
+            0
+        } else {
+            self.pairs.saturating_sub(self.parked + self.in_flight)
+        }
+    }
+}
+
 /// The state machine that delivers outbox messages to their target entities, in order per (source, target)
 /// pair.
 pub struct Courier {

@@ -6,10 +6,12 @@
 //! number increases, and a later "not applied" is reported as unknown (rule "three honest outcomes").
 
 use crate::{
+    admission::{self, Admission, CallerId, GateMetrics, Place},
     attempts::{self, Destination, RetryState, Step, WireIn},
     budget::{self, Budget, Priority},
     call::{self, Answer, Call, CallResult, Cause, SystemCall, SystemResult},
     codec,
+    courier::CourierMetrics,
     shell::{Clock, Inboxes},
     sys,
     work::{SystemWork, Work, entity_ref},
@@ -19,6 +21,7 @@ use futures::future::BoxFuture;
 use okno_cluster::{ForwardError, ForwardHandler, NodeId, api::Proposer, timeline};
 use okno_domain::entity::{EntityRef, Origin, Refusal};
 use okno_storage::{commit::EntityKey, state::StateReader};
+use parking_lot::Mutex;
 use std::{
     sync::{
         Arc,
@@ -66,6 +69,8 @@ pub struct GatewayMetrics {
     pub not_applied: u64,
     pub unknown: u64,
     pub retries: u64,
+    /// The leader's gate for commands.
+    pub admission: GateMetrics,
 }
 
 struct Inner {
@@ -76,6 +81,8 @@ struct Inner {
     reader: StateReader,
     clock: Clock,
     budget: Arc<Budget>,
+    admission: Admission,
+    courier: Arc<Mutex<CourierMetrics>>,
     counters: Counters,
 }
 
@@ -92,6 +99,7 @@ impl Gateway {
         reader: StateReader,
         clock: Clock,
         budget: Arc<Budget>,
+        courier: Arc<Mutex<CourierMetrics>>,
     ) -> Self {
         Self(Arc::new(Inner {
             inboxes,
@@ -100,6 +108,8 @@ impl Gateway {
             reader,
             clock,
             budget,
+            admission: Admission::new(admission::Settings::LEADER),
+            courier,
             counters: Counters::default(),
         }))
     }
@@ -175,6 +185,7 @@ impl Gateway {
             not_applied: get(&counters.not_applied),
             unknown: get(&counters.unknown),
             retries: get(&counters.retries),
+            admission: self.0.admission.metrics(),
         }
     }
 
@@ -222,24 +233,38 @@ impl Gateway {
         }
     }
 
-    /// Admits work by its priority, and passes it to its shard.
+    /// Admits work by its priority and its caller, and passes it to its shard.
     async fn local(&self, work: &Arc<Work>, attempt: u32, deadline: Instant) -> Answer {
+        let inner = &*self.0;
         let (priority, arrived) = (Priority::of(work), Instant::now());
         if let Priority::Background(units) = priority {
-            let Some(wait) = self.admit_background(work, units, deadline) else {
-                self.0.budget.count_shed();
+            // Half of the time is left for the work itself, so that its outcome does not become unknown.
+            let left = deadline.saturating_duration_since(arrived);
+            let Some(wait) = inner.budget.reserve(units, budget::WAIT_MAX.min(left / 2)) else {
+                inner.budget.count_shed();
                 return Answer::NotApplied(Cause::Overloaded);
             };
             if !wait.is_zero() {
                 tokio::time::sleep(wait).await;
             }
         }
-        let began = Instant::now();
-        let answer = self.submit(work, attempt, deadline).await;
+        let place = match inner.admission.arrive(CallerId::of(work, priority)) {
+            Some(arrival) => arrival.place(deadline).await,
+            None => None,
+        };
+        let (began, (applied, _)) = (Instant::now(), inner.reader.applied());
+        let answer = match place {
+            Some(place) => self.submit(work, attempt, place, deadline).await,
+            None => Answer::NotApplied(Cause::Overloaded),
+        };
         self.record_steps(work, &answer, arrived);
+        if admission::shows_delay(&answer, applied, began.elapsed()) {
+            let backlog = inner.courier.lock().backlog();
+            inner.admission.on_command(began, backlog);
+        }
         match answer {
-            Answer::NotApplied(Cause::Overloaded) => self.0.budget.overloaded(),
-            Answer::Done { .. } if priority == Priority::Interactive => self.0.budget.observe(began),
+            Answer::NotApplied(Cause::Overloaded) => inner.budget.overloaded(),
+            Answer::Done { .. } if priority == Priority::Interactive => inner.budget.observe(began),
             _ => {}
         }
         answer
@@ -260,22 +285,9 @@ impl Gateway {
         timeline::record_parts(arrived, ends, last);
     }
 
-    /// Returns how long background work must wait, or `None` if it is refused.
-    fn admit_background(&self, work: &Work, units: f64, deadline: Instant) -> Option<Duration> {
-        if self.0.inboxes.of(work.entity()).is_crowded() {
-            self.0.budget.overloaded();
-            return None;
-        }
-        // Half of the time is left for the work itself, so that its outcome does not become unknown.
-        let left = deadline.saturating_duration_since(Instant::now());
-        self.0.budget.reserve(units, budget::WAIT_MAX.min(left / 2))
-    }
-
-    async fn submit(&self, work: &Arc<Work>, attempt: u32, deadline: Instant) -> Answer {
+    async fn submit(&self, work: &Arc<Work>, attempt: u32, place: Place, deadline: Instant) -> Answer {
         self.0.counters.local.fetch_add(1, Ordering::Relaxed);
-        let Ok(receiver) = self.0.inboxes.call(Arc::clone(work), attempt).await else {
-            return Answer::NotApplied(Cause::Overloaded);
-        };
+        let receiver = self.0.inboxes.call(Arc::clone(work), attempt, place).await;
         match timeout_at(deadline.into(), receiver).await {
             Ok(Ok(answer)) => answer,
             Ok(Err(_)) => Answer::Unknown("NODE_CLOSED".into()),

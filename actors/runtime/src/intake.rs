@@ -1,4 +1,4 @@
-//! Admission control: decides which work is still accepted when disk space or power runs short.
+//! Decides which work is still accepted when disk space or power runs short.
 //!
 //! It is checked in two places. The leader considers every reason, whichever node received the call; it first
 //! looks for a stored reply, so that finished requests still get their result. The receiving node considers

@@ -10,7 +10,8 @@
 //!   and panics.
 //! - `courier`, `timers`: the cores of message delivery and of the timer scanner. `depth`: limits on message
 //!   backlogs.
-//! - `intake`: admission control. `budget`: the pace of background work. `fatal`: fatal errors.
+//! - `admission`: which calls run under overload. `budget`: the pace of background work. `intake`: which work is accepted
+//!   when disk space or power runs short. `fatal`: fatal errors.
 //! - `world`: the applied catalogue and directory. `announcements`: what readers hear of applied slices.
 //! - `attendance`: workstation presence. `channels`: delivery leases and attached connectors.
 //! - `office`: an office server's replica, journal and link, and the cluster's side of that link.
@@ -27,6 +28,7 @@
     reason = "replicated and simulated code visits things in an order that a seed repeats"
 )]
 
+pub mod admission;
 mod announcements;
 pub mod attempts;
 pub mod attendance;

@@ -171,7 +171,7 @@ impl Runtime {
             resident_max: (actors.resident_max / usize::from(shards)).max(1),
             ..settings.shard
         };
-        let inboxes = Inboxes::new((0..shards).map(|_| Inbox::new(shard_settings.calls_max)).collect());
+        let inboxes = Inboxes::new((0..shards).map(|_| Inbox::new()).collect());
         let system_client = SystemClient { inboxes: inboxes.clone(), principal: node.clone(), clock };
         let (courier_events, courier_queue) = mpsc::unbounded_channel();
         let (scanner_events, scanner_queue) = mpsc::unbounded_channel();
@@ -210,7 +210,7 @@ impl Runtime {
             proposer: Arc::clone(&proposer),
             feed: Feed::new(courier_events.clone()),
             queue: tokio::sync::Mutex::new(courier_queue),
-            metrics: Mutex::default(),
+            metrics: Arc::default(),
         });
         let scanner = Arc::new(ScannerTask {
             reader: reader.clone(),
@@ -239,6 +239,7 @@ impl Runtime {
             reader.clone(),
             clock,
             budget,
+            Arc::clone(&courier.metrics),
         );
         let query = Query::new(reader, worlds, watchers).with_cache();
         let channels = ChannelTracker::new(TrackerParts {

@@ -44,7 +44,8 @@ catalogue! {
     Progress "progress" "the service goes on within the stated time once faults end";
     QuorumServes "quorum-serves" "while faults last, a sound quorum serves reads and writes, and elections stop";
     HealthTrue "health-true" "a node is ready exactly if it serves, and the restart gate never costs the quorum";
-    FailsOver "fails-over" "one term and 100 ms replace an ended leader of three, and a minority's suspicion replaces none";
+    FailsOver "fails-over" "one term replaces a leader of three in 100 ms if it has ended, and in 330 ms if it is frozen; a false suspicion replaces none";
+    FloodContained "flood-contained" "a caller that asks for too much is turned away, the work goes on, and a clerk is served at once";
     CoreValid "core-valid" "the cells, the shards, the Raft driver and apply keep their own invariants after each turn";
     StopsWhenWrong "stops-when-wrong" "a node stops rather than serve wrong data";
     JournalWhole "journal-whole" "the journal's hash chain is complete";

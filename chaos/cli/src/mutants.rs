@@ -78,9 +78,11 @@ mod planted {
             Mutant::SkipRanking
             | Mutant::RankForever
             | Mutant::ForceCampaign
-            | Mutant::GoneBeforeMessages => {
-                config.kinds = [Kind::Failover].into();
-            }
+            | Mutant::GoneBeforeMessages
+            | Mutant::PulseFromRaft
+            | Mutant::SuspectWhenLate
+            | Mutant::ForgetGaps => config.kinds = [Kind::Failover].into(),
+            Mutant::NeverCutLimit | Mutant::IgnoreShares => config.kinds = [Kind::Flood].into(),
             Mutant::AcceptWipedId => config.kinds = [Kind::Wipe].into(),
             Mutant::SkipFileFsync | Mutant::CommitBeforeQuorum => {
                 config.kinds = [Kind::Upload, Kind::FilePowerLoss].into();

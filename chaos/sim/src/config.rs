@@ -139,8 +139,10 @@ kinds! {
     Lasting "lasting";
     /// Some nodes wrongly conclude that another is gone.
     Suspicion "suspicion";
-    /// A leader ends, or is suspected, in an otherwise sound cluster ([`crate::failover`]).
+    /// A leader ends, freezes or is suspected, in an otherwise sound cluster ([`crate::failover`]).
     Failover "failover";
+    /// One caller asks for several times what the cluster can do ([`crate::flood`]).
+    Flood "flood";
     // The remaining kinds occur only in runs with an office.
     /// An office's link is cut after a random message, possibly while the office is syncing after an outage.
     LineCut "line-cut";

@@ -16,6 +16,10 @@ use rand_chacha::ChaCha8Rng;
 const SEEDS_APART: u64 = 8;
 /// With three voters, every survivor serves a read and a write within this time of the leader's end.
 const FAILOVER_US: u64 = 100_000;
+/// A frozen leader is replaced after the silence of 200 ms, one interval of the check, and a failover.
+const FROZEN_US: u64 = 230_000 + FAILOVER_US;
+/// A pause that is long enough for a suspicion, and too short for the election timers.
+const SHORT_PAUSE_US: u64 = 280_000;
 /// Where the timeouts decide, a quorum serves within this many of the longest.
 const TIMEOUTS_MAX: u64 = 8;
 
@@ -27,6 +31,13 @@ enum Fault {
     Suspicion,
     /// The leader crashes, and the best of four survivors is heard but hears nothing.
     DeafCandidate,
+    Freeze,
+    /// One of the leader's appends is slow.
+    SlowSync,
+    /// All nodes pause, as on one virtual machine, and the leader is the last to go on.
+    HostPause,
+    /// Whichever node leads has a short pause, twice, with more than the time between two suspicions in between.
+    Stutter,
 }
 
 struct Trial {
@@ -43,7 +54,9 @@ pub fn run(config: &Config) -> World {
     let mut rng = stream(config.seed, 74);
     let nodes = config.nodes.filter(|nodes| *nodes >= 3).unwrap_or(if rng.gen_bool(0.4) { 5 } else { 3 });
     let rarer = if nodes == 5 { Fault::DeafCandidate } else { Fault::Crash };
-    let fault = [Fault::Crash, Fault::Quarantine, Fault::Suspicion, rarer][rng.gen_range(0..4)];
+    let of_evidence = [Fault::Crash, Fault::Quarantine, Fault::Suspicion, rarer];
+    let of_silence = [Fault::Freeze, Fault::SlowSync, Fault::HostPause, Fault::Stutter];
+    let fault = [of_evidence, of_evidence, of_silence][rng.gen_range(0..3)][rng.gen_range(0..4)];
     let append_us = [(80, 400), (200, 1_500), (500, 5_000), (2_000, 8_000)][rng.gen_range(0..4)];
     let tune = Params { append_us, sure_evidence: true, from_scratch: false, ..Params::plain(nodes) };
     let world = World::quiet(tune, image::image(nodes).machines(), config.seed, config.trace);
@@ -64,6 +77,8 @@ impl Trial {
         let (nodes, timeouts_us) =
             (self.world.hosts.len(), TIMEOUTS_MAX * us(self.world.w.tune.raft.election_max));
         self.expect_service(&Vec::from_iter(0..nodes), timeouts_us)?;
+        // The followers get the first pulses.
+        self.world.pass(FAILOVER_US);
         self.load();
         let (leader, term) = (self.world.ready_leader().ok_or("there is no leader")?, self.term());
         let mut others = Vec::from_iter((0..nodes).filter(|node| *node != leader));
@@ -85,6 +100,27 @@ impl Trial {
                 self.expect_service(&others, timeouts_us)?;
                 return self.expect_term(term);
             }
+            Fault::Freeze => self.pause(leader, 2 * timeouts_us),
+            Fault::SlowSync | Fault::HostPause => {
+                if matches!(fault, Fault::SlowSync) {
+                    self.world.hosts[leader].disk.hang_us = Some(SHORT_PAUSE_US + 40_000);
+                    self.load();
+                } else {
+                    others.iter().for_each(|node| self.pause(*node, SHORT_PAUSE_US));
+                    self.pause(leader, SHORT_PAUSE_US + 15_000);
+                }
+                self.world.pass(2 * SHORT_PAUSE_US);
+                self.expect_service(&others, timeouts_us)?;
+                return self.expect_term(term);
+            }
+            Fault::Stutter => {
+                self.pause(leader, SHORT_PAUSE_US);
+                self.world.pass(31_000_000);
+                let (leader, term) = (self.world.ready_leader().ok_or("there is no leader")?, self.term());
+                self.pause(leader, SHORT_PAUSE_US);
+                self.world.pass(2 * SHORT_PAUSE_US);
+                return self.expect_term(term);
+            }
             Fault::DeafCandidate => {
                 // Once the logs are equal, the lowest id is the best candidate.
                 self.world.pass(FAILOVER_US);
@@ -99,8 +135,12 @@ impl Trial {
         if nodes > 3 {
             return self.expect_service(&others, timeouts_us);
         }
-        self.expect_service(&others, FAILOVER_US)?;
+        self.expect_service(&others, if matches!(fault, Fault::Freeze) { FROZEN_US } else { FAILOVER_US })?;
         self.expect_term(term + 1)
+    }
+
+    fn pause(&mut self, node: usize, span_us: u64) {
+        self.world.hosts[node].paused_until = self.world.w.now + span_us;
     }
 
     fn quarantine(&mut self, node: usize) {

@@ -20,6 +20,7 @@ pub mod failover;
 pub mod faults;
 pub mod files;
 pub mod finish;
+pub mod flood;
 pub mod histories;
 pub mod history_check;
 pub mod image;

@@ -35,6 +35,8 @@ pub struct Monitor {
     pub lasting: bool,
     /// True if the run included the check of failover.
     pub failover: bool,
+    /// True if the run included the check of admission.
+    pub flood: bool,
     /// The leader of each term.
     leaders: BTreeMap<u64, usize>,
     /// The candidate that each (node, term) voted for.
@@ -436,7 +438,10 @@ impl Monitor {
             Invariant::QuorumServes | Invariant::HealthTrue if self.lasting => {
                 Some("every node was called under lasting faults".into())
             }
-            Invariant::FailsOver if self.failover => Some("a leader ended, or was suspected".into()),
+            Invariant::FailsOver if self.failover => Some("a leader ended, froze or was suspected".into()),
+            Invariant::FloodContained if self.flood => {
+                Some("a caller flooded the cluster beside a clerk".into())
+            }
             Invariant::CoreValid => Some("every turn was validated".into()),
             Invariant::StopsWhenWrong => Some("no sound node stopped, no damaged one served".into()),
             Invariant::LevelFirst => Some(format!("{} entries in forms their level allows", self.rows.len())),

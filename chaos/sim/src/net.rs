@@ -41,6 +41,8 @@ pub enum Endpoint {
 
 pub enum Packet {
     Raft(Vec<Message>),
+    /// The pulse of the leader of this term.
+    Pulse(u64),
     Gossip {
         gossip: Box<Gossip>,
         /// The receiver's incarnation, if the sender has accepted its hello.
@@ -126,6 +128,7 @@ impl fmt::Debug for Packet {
                 Ok(())
             }
             Self::Gossip { gossip, .. } => write!(f, "gossip, applied {}", gossip.applied),
+            Self::Pulse(term) => write!(f, "pulse of term {term}"),
             Self::Hello { .. } => write!(f, "hello"),
             Self::Disowned => write!(f, "refused: another incarnation"),
             Self::Removed => write!(f, "refused: removed"),

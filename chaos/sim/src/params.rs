@@ -3,7 +3,7 @@
 
 use crate::{config::Config, core::stream};
 use okno_cluster::{Limits, RaftSection};
-use okno_runtime::ShardSettings;
+use okno_runtime::{ShardSettings, admission};
 use rand::Rng;
 
 /// The limit on in-flight proposals in runs with small limits. It is low enough for a burst of clients to
@@ -19,11 +19,14 @@ pub struct Params {
     pub clients: usize,
     pub shards: u16,
     pub shard: ShardSettings,
+    pub admission: admission::Settings,
     /// The limit on in-flight proposals per node. `reads_max` limits open reads.
     pub in_flight_max: usize,
     pub reads_max: usize,
     /// The normal duration range of a log append, in microseconds.
     pub append_us: (u64, u64),
+    /// What each entry adds to an append. It gives the cluster a capacity.
+    pub commit_us: u64,
     /// The normal duration range of applying a slice of entries.
     pub apply_us: (u64, u64),
     /// The normal duration range of deciding a command.
@@ -40,6 +43,8 @@ pub struct Params {
     pub probes: bool,
     /// If true, every node that can reach the host of an ended process learns of the end at once.
     pub sure_evidence: bool,
+    /// If false, the nodes send no pulses, as in an earlier release.
+    pub pulses: bool,
 }
 
 impl Params {
@@ -58,9 +63,6 @@ impl Params {
         let small = rng.gen_bool(0.15);
         let eager = rng.gen_bool(0.3);
         let shard = ShardSettings {
-            entity_calls_max: if small { 3 } else { 64 },
-            entity_completions_max: if small { 2 } else { 64 },
-            calls_max: if small { 5 } else { 8_192 },
             resident_max: if eager { 2 } else { 1_000 },
             idle_ms: if eager { 200 } else { 300_000 },
             ..ShardSettings::default()
@@ -77,7 +79,13 @@ impl Params {
         let (late_loads, short_slices) = (rng.gen_bool(0.3), rng.gen_bool(0.3));
         let marker_every_ms = if rng.gen_bool(0.2) { 3_000 } else { 24 * 3_600_000 };
         let from_scratch = rng.gen_bool(1.0 / 32.0);
+        let tight =
+            admission::Settings { least: 2, start: 3, most: 5, assured: 1, ..admission::Settings::LEADER };
+        let pulses = rng.gen_bool(0.5);
         Self {
+            admission: if small { tight } else { admission::Settings::LEADER },
+            commit_us: 0,
+            pulses,
             nodes: config.nodes.unwrap_or(nodes).max(1),
             clients: config.clients.unwrap_or(clients),
             shards,
@@ -104,6 +112,9 @@ impl Params {
             clients: 0,
             shards: 1,
             shard: ShardSettings::default(),
+            admission: admission::Settings::LEADER,
+            commit_us: 0,
+            pulses: true,
             in_flight_max: okno_cluster::settings::IN_FLIGHT_MAX,
             reads_max: okno_cluster::settings::READS_MAX,
             append_us: (200, 400),

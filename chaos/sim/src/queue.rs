@@ -47,6 +47,10 @@ pub enum SimEvent {
     Gone(usize),
     /// A forwarded call has waited long enough for this leader's readiness.
     ReceivedEarly(u64),
+    /// A command has waited long enough for a place at the leader.
+    Patience(okno_runtime::admission::Ticket),
+    /// It is time to send a pulse, or to check for one.
+    Pulse,
     // Events of the world.
     Arrive(Box<Arrival>),
     Client {
@@ -90,6 +94,8 @@ impl SimEvent {
             Self::Office(_) => 23,
             Self::Gone(_) => 24,
             Self::ReceivedEarly(_) => 25,
+            Self::Patience(_) => 26,
+            Self::Pulse => 27,
         }
     }
 }

@@ -3,7 +3,7 @@
 use crate::{
     clients::fixtures,
     config::{Config, Kind},
-    failover, liveness,
+    failover, flood, liveness,
     monitor::Stats,
     office,
     services::Facts,
@@ -111,9 +111,10 @@ impl Run {
 
 /// A kind of fault that has a world of its own, the test of whether a seed has it, and its run.
 type Staged = (Kind, fn(&Config) -> bool, fn(&Config) -> World);
-const STAGED: [Staged; 2] = [
+const STAGED: [Staged; 3] = [
     (Kind::Lasting, liveness::is_selected, liveness::run),
     (Kind::Failover, failover::is_selected, failover::run),
+    (Kind::Flood, flood::is_selected, flood::run),
 ];
 
 fn simulate(config: &Config) -> RunReport {
@@ -150,8 +151,9 @@ fn simulate(config: &Config) -> RunReport {
 }
 
 fn report(config: &Config, mut world: World) -> RunReport {
-    let mut finals =
-        |offices: &[&str]| if world.w.watch.broken() { Vec::new() } else { world.finals(offices) };
+    // A flood has no history of clients, and compares the stores with its own record.
+    let is_judged = world.w.watch.broken() || config.kinds.iter().eq([&Kind::Flood]);
+    let mut finals = |offices: &[&str]| if is_judged { Vec::new() } else { world.finals(offices) };
     let (finals, of_desks) = (finals(&fixtures::OFFICES), finals(&[fixtures::DESKS]));
     let clocks = std::mem::take(&mut world.clocks);
     let fastest = std::mem::take(&mut world.fastest);
@@ -173,6 +175,7 @@ fn report(config: &Config, mut world: World) -> RunReport {
     }
     w.watch.lasting = w.injected.contains_key(&Kind::Lasting);
     w.watch.failover = w.injected.contains_key(&Kind::Failover);
+    w.watch.flood = w.injected.contains_key(&Kind::Flood);
     let mut results = w.watch.results();
     for result in histories.iter().flat_map(crate::history_check::check_history) {
         match results.iter_mut().find(|known| known.id == result.id) {

@@ -1,7 +1,12 @@
-//! Calls the nodes of a world that has no clients, for the checks that stage one fault ([`crate::liveness`], [`crate::failover`]).
+//! Calls the nodes of a world that has no clients, for the checks that stage one fault ([`crate::liveness`], [`crate::failover`],
+//! [`crate::flood`]).
 
 use crate::{clients::fixtures, node::Process, office::TaggedResult, port::CommandRequest, world::World};
 use okno_cluster::limits::ms;
+use okno_domain::{
+    entity::{EntityRef, Principal},
+    registry::AnyCommand,
+};
 use okno_runtime::call::CallResult;
 use rand::Rng;
 use rand_chacha::ChaCha8Rng;
@@ -23,27 +28,44 @@ impl World {
 
     /// Sends a read and a write to every running node, and returns their tags with their nodes.
     pub(crate) fn call_all(&mut self, rng: &mut ChaCha8Rng) -> Vec<(u64, usize)> {
-        let Self { w, hosts, .. } = self;
-        let (timeout_ms, mut tags) = (ms(w.tune.limits().command), Vec::new());
-        for live in hosts.iter_mut().filter_map(|host| host.process.as_mut()) {
-            let (read, write) = (w.next_id(), w.next_id());
-            live.read_until(w, read, live.now_ms(w) + timeout_ms);
-            let (target, command) = fixtures::rename_office(write);
-            let id = uuid::Builder::from_unix_timestamp_millis(w.true_ms().unsigned_abs(), &rng.r#gen());
-            let request = CommandRequest {
-                principal: fixtures::administrator(),
-                workstation: String::new(),
-                request_id: id.into_uuid(),
-                attempt_number: 1,
-                hash: [7; 32],
-                target,
-                command,
-                timeout_ms,
-            };
-            live.command_tagged(w, write, request);
-            tags.extend([(read, live.ix), (write, live.ix)]);
+        let (timeout_ms, mut tags) = (ms(self.w.tune.limits().command), Vec::new());
+        for node in 0..self.hosts.len() {
+            let Some(live) = self.hosts[node].process.as_mut() else { continue };
+            let read = self.w.next_id();
+            let deadline_ms = live.now_ms(&self.w) + timeout_ms;
+            live.read_until(&mut self.w, read, deadline_ms);
+            let write =
+                self.command(node, fixtures::administrator(), fixtures::rename_office(read), timeout_ms, rng);
+            tags.extend([(read, node), (write, node)]);
         }
         tags
+    }
+
+    /// Sends a command to a node, and returns its tag. A node that does not run never answers.
+    pub(crate) fn command(
+        &mut self,
+        node: usize,
+        principal: Principal,
+        (target, command): (EntityRef, AnyCommand),
+        timeout_ms: u64,
+        rng: &mut ChaCha8Rng,
+    ) -> u64 {
+        let tag = self.w.next_id();
+        let id = uuid::Builder::from_unix_timestamp_millis(self.w.true_ms().unsigned_abs(), &rng.r#gen());
+        let request = CommandRequest {
+            principal,
+            workstation: String::new(),
+            request_id: id.into_uuid(),
+            attempt_number: 1,
+            hash: [7; 32],
+            target,
+            command,
+            timeout_ms,
+        };
+        if let Some(live) = self.hosts[node].process.as_mut() {
+            live.command_tagged(&mut self.w, tag, request);
+        }
+        tag
     }
 
     /// Takes the results of these calls, and counts each node's successes.

@@ -297,6 +297,11 @@ impl World {
             return false;
         };
         let w = &mut self.w;
+        // Pulses are not counted as steps, or they would use up most of a run.
+        if let (At::Node(from), Packet::Pulse(term)) = (arrival.from, &arrival.packet) {
+            live.on_pulse(w, from as u64 + 1, *term);
+            return false;
+        }
         if w.trace.is_enabled() && !matches!(arrival.packet, Packet::Gossip { .. }) {
             let line = format!("{:?} -> n{}: {:?}", arrival.from, node + 1, arrival.packet);
             w.trace.log(w.now, format_args!("{line}"));

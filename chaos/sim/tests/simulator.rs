@@ -58,9 +58,9 @@ fn every_invariant_holds_in_a_quick_batch() {
     let of_lasting = [Invariant::QuorumServes, Invariant::HealthTrue];
     assert_eq!(of_lasting.map(|id| report.held[&id]), [report.injected[&Kind::Lasting]; 2]);
     assert_eq!(report.held[&Invariant::FailsOver], report.injected[&Kind::Failover]);
-    for (id, held) in
-        report.held.iter().filter(|(id, _)| !of_lasting.contains(id) && **id != Invariant::FailsOver)
-    {
+    assert_eq!(report.held.get(&Invariant::FloodContained), report.injected.get(&Kind::Flood));
+    let staged = [Invariant::FailsOver, Invariant::FloodContained];
+    for (id, held) in report.held.iter().filter(|(id, _)| !of_lasting.contains(id) && !staged.contains(id)) {
         assert_eq!(*held, report.runs, "{}", id.id());
     }
     // Check coverage: leaders change, messages and timers occur, and some callers get unknown outcomes.

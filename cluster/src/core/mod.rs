@@ -2,7 +2,7 @@
 //!
 //! - [`driver`]: wraps raft-rs as `on(events, now) → effects`, using [`proposals`], [`reads`] and
 //!   [`transfer`].
-//! - [`failover`]: elections that begin before the timeout.
+//! - [`failover`]: elections that begin before the timeout. [`silence`]: the detection of a frozen leader.
 //! - [`change`]: membership changes.
 //! - [`snapshots`]: snapshots for members that lack truncated entries. [`retention`]: log truncation.
 //! - [`check`]: validation of inbound raft messages.
@@ -32,6 +32,7 @@ pub mod pins;
 pub mod proposals;
 pub mod reads;
 pub mod retention;
+pub mod silence;
 pub mod snapshots;
 pub mod steps;
 pub mod table;

@@ -87,6 +87,10 @@ impl Inlet for Hub {
         }
     }
 
+    fn pulse(&self, from: NodeId, term: u64) {
+        self.peers.lock().silence.on_pulse(from, term, self.now_ms());
+    }
+
     fn gossip(&self, from: NodeId, gossip: Gossip) -> Result<(), Refusal> {
         // A removed node may never receive the entry that removed it, because a leader sends only to members.
         // Closing its link makes it learn that from the next handshake.

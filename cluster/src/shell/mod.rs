@@ -3,7 +3,7 @@
 //! - [`raft_thread`]: owns the driver and `identity`, and runs a turn for each batch of input.
 //! - [`apply_thread`]: owns the state, applies the log in slices up to the watermark, and reports outcomes.
 //! - [`hub`]: the state shared by both threads and the handle. [`inbox`]: the raft thread's mailbox.
-//! - [`peers`]: the members' gossip. [`watchdog`]: detects a hung disk.
+//! - [`peers`]: the members' gossip. [`pulse`]: detects a frozen leader. [`watchdog`]: detects a hung disk.
 //! - [`snapshots`]: snapshots for members that lack truncated entries.
 //! - [`digests`]: passes state views to the digest thread.
 //! - [`fatal`]: process exit. [`raft_log`]: log output of raft-rs.
@@ -21,6 +21,7 @@ pub mod inbox;
 pub mod inlet;
 pub mod pace;
 pub mod peers;
+pub mod pulse;
 pub mod raft_log;
 pub mod raft_thread;
 pub mod snapshots;

@@ -128,6 +128,12 @@ impl Transport for GrpcTransport {
         }
     }
 
+    fn pulse(&self, term: u64) {
+        for peer in self.peers.read().values() {
+            peer.queue.pulse(term);
+        }
+    }
+
     fn forward(
         &self,
         to: NodeId,
@@ -374,6 +380,9 @@ impl Reader {
             }
             if std::mem::take(&mut first) {
                 self.inlet.on_accepted(self.from, self.incarnation);
+            }
+            if frame.pulse_term != 0 {
+                self.inlet.pulse(self.from, frame.pulse_term);
             }
             if !frame.raft.is_empty() {
                 let messages = wire::messages_in(&frame.raft).map_err(|r| refused(&r))?;

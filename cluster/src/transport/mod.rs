@@ -195,6 +195,8 @@ pub trait Transport: Send + Sync {
     fn set_spare(&self, _members: &[NodeId]) {}
     /// Sends gossip to every peer.
     fn gossip(&self, gossip: &Gossip);
+    /// Tells every peer that this node still leads in `term`.
+    fn pulse(&self, term: u64);
     fn forward(
         &self,
         to: NodeId,
@@ -238,6 +240,8 @@ pub trait Inlet: Send + Sync {
     /// Reports that two processes send as `node`, or that one of them has stopped.
     fn on_clone(&self, _node: NodeId, _is_running: bool) {}
     fn messages(&self, from: NodeId, messages: Vec<Message>);
+    /// Delivers a leader's pulse.
+    fn pulse(&self, _from: NodeId, _term: u64) {}
     /// Delivers a peer's gossip. `Err` means that the peer is no longer accepted and its link must end.
     fn gossip(&self, from: NodeId, gossip: Gossip) -> Result<(), Refusal>;
     fn forward(&self, from: NodeId, payload: Bytes) -> Result<BoxFuture<'static, Bytes>, ForwardRefusal>;

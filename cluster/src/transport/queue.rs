@@ -40,12 +40,22 @@ struct State {
     forwards: VecDeque<(u64, Bytes, Reply)>,
     sent: BTreeMap<u64, Reply>,
     gossip: Option<Gossip>,
+    /// The term of the pulse that the next frame carries, or 0.
+    pulse_term: u64,
     next_id: u64,
     /// True while non-urgent messages are being delayed, for up to [`LINGER`], so that they can share a
     /// frame.
     lingering: bool,
     /// Detects a busy stream of appends.
     pace: Pace,
+}
+
+/// The contents of one frame, before they are encoded.
+struct Frame {
+    messages: Vec<Message>,
+    forwards: Vec<pb::Forward>,
+    gossip: Option<Gossip>,
+    pulse_term: u64,
 }
 
 #[derive(Default)]
@@ -115,6 +125,15 @@ impl PeerQueue {
         }
     }
 
+    pub fn pulse(&self, term: u64) {
+        let mut state = self.state.lock();
+        if state.link != 0 {
+            state.pulse_term = term;
+            drop(state);
+            self.wake.notify_one();
+        }
+    }
+
     /// Queues a forwarded call. The returned id can be used to abandon it.
     pub fn forward(
         &self,
@@ -172,7 +191,7 @@ impl PeerQueue {
         state.link = 0;
         state.messages.clear();
         state.bytes = 0;
-        state.gossip = None;
+        (state.gossip, state.pulse_term) = (None, 0);
         let forwards = std::mem::take(&mut state.forwards);
         let sent = std::mem::take(&mut state.sent);
         drop(state);
@@ -199,8 +218,7 @@ impl PeerQueue {
     /// Returns `None` once that connection has ended.
     pub async fn next_frame(&self, link: u64, inlet: &dyn Inlet) -> Option<pb::LinkRequest> {
         loop {
-            if let Some(ready) = self.take(link)? {
-                let (messages, forwards, gossip) = ready;
+            if let Some(Frame { messages, forwards, gossip, pulse_term }) = self.take(link)? {
                 self.frames.fetch_add(1, Relaxed);
                 self.messages.fetch_add(messages.len() as u64, Relaxed);
                 return Some(pb::LinkRequest {
@@ -208,6 +226,7 @@ impl PeerQueue {
                     raft: messages.iter().map(wire::message_out).collect(),
                     forwards,
                     gossip: gossip.map(|g| wire::gossip_out(&g, inlet.clock_ms())),
+                    pulse_term,
                 });
             }
             self.wake.notified().await;
@@ -216,8 +235,7 @@ impl PeerQueue {
 
     /// Takes the contents of one frame. Returns `None` if the connection has ended, and `Some(None)` if
     /// nothing is queued.
-    #[allow(clippy::type_complexity)]
-    fn take(&self, link: u64) -> Option<Option<(Vec<Message>, Vec<pb::Forward>, Option<Gossip>)>> {
+    fn take(&self, link: u64) -> Option<Option<Frame>> {
         let mut state = self.state.lock();
         let state = &mut *state;
         if state.closed || (state.link != 0 && state.link != link) {
@@ -225,9 +243,8 @@ impl PeerQueue {
         }
         // During the handshake the link counts as down, so the stream waits. After the link has ended, its
         // task drops the stream.
-        if state.link == 0
-            || (state.messages.is_empty() && state.forwards.is_empty() && state.gossip.is_none())
-        {
+        let has_status = state.gossip.is_some() || state.pulse_term != 0;
+        if state.link == 0 || (state.messages.is_empty() && state.forwards.is_empty() && !has_status) {
             return Some(None);
         }
         let mut size = 0;
@@ -248,7 +265,8 @@ impl PeerQueue {
             state.sent.insert(id, reply);
             forwards.push(pb::Forward { id, payload });
         }
-        Some(Some((messages, forwards, state.gossip.take())))
+        let (gossip, pulse_term) = (state.gossip.take(), std::mem::take(&mut state.pulse_term));
+        Some(Some(Frame { messages, forwards, gossip, pulse_term }))
     }
 }
 

@@ -6,7 +6,7 @@ use crate::{
     call::{Call, WriteCall},
     failure::{Failure, Result},
     features::{cluster::notices::Notices, queue::board::Boards, workstations::Leases},
-    middleware::CallContext,
+    middleware::{CallContext, door::Door},
     platform::{Platform, link_needed_for},
     sessions::session_over,
     tokens::Tokens,
@@ -51,6 +51,8 @@ pub struct Backend {
     pub query: Query,
     pub security: SecurityLog,
     pub notices: Arc<Notices>,
+    /// The gate for the calls of clients.
+    pub door: Arc<Door>,
     pub leases: Leases,
     pub form_renderer: crate::features::forms::renderer::FormRenderer,
     /// The halls whose queue board is currently being watched.
@@ -387,7 +389,12 @@ impl WriteCall {
                 }
                 Err(failure)
             }
-            CallResult::NotApplied { reason, retry_after_ms } => Err(not_applied(reason, retry_after_ms)),
+            CallResult::NotApplied { reason, retry_after_ms } => {
+                if reason == Cause::Overloaded.code() {
+                    self.door.note_leader_refused(self.caller(), self.context.rule);
+                }
+                Err(not_applied(reason, retry_after_ms))
+            }
             CallResult::Unknown { reason } => Err(unknown(&self.context, request_id, reason)),
         }
     }

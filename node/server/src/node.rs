@@ -380,6 +380,7 @@ impl Node {
                 site: site.clone(),
                 leader: ArcSwap::from_pointee(None),
                 intake: self.intake.clone(),
+                door: (listener == Listener::Clients).then(|| backend.door.clone()),
                 traces: self.traces.clone(),
                 sessions: (listener == Listener::Clients).then(|| sessions.clone()),
                 refused_connectors: Default::default(),
@@ -604,6 +605,7 @@ impl Node {
             query: runtime.query.clone(),
             security: self.security.clone(),
             notices: Arc::default(),
+            door: Arc::default(),
             leases: workstations::Leases::new(clients.workstation_lease, clients.workstations_max),
             form_renderer: okno_api::features::forms::renderer::FormRenderer::new(
                 self.settings.web.applicant_addresses(),

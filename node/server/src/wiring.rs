@@ -138,6 +138,9 @@ pub fn runtime_metrics(metrics: &RuntimeMetrics) -> Vec<(&'static str, f64)> {
         ("calls_not_applied_total", metrics.gateway.not_applied as f64),
         ("calls_unknown_total", metrics.gateway.unknown as f64),
         ("call_retries_total", metrics.gateway.retries as f64),
+        ("admission_limit", metrics.gateway.admission.limit as f64),
+        ("admission_waiting", metrics.gateway.admission.waiting as f64),
+        ("admission_refused_total", metrics.gateway.admission.refused as f64),
         ("background_budget", metrics.budget.rate as f64),
         ("background_reference_seconds", metrics.budget.reference.as_secs_f64()),
         ("background_wait_seconds_total", metrics.budget.waited.as_secs_f64()),
@@ -167,4 +170,14 @@ pub fn runtime_metrics(metrics: &RuntimeMetrics) -> Vec<(&'static str, f64)> {
         ("remembered_total", sum(|shard| shard.remembered as f64)),
     ]);
     values
+}
+
+pub fn door_metrics(door: &okno_api::middleware::door::Door) -> Vec<(&'static str, f64)> {
+    let gate = door.metrics();
+    vec![
+        ("delay_seconds", door.delay().as_secs_f64()),
+        ("limit", gate.limit as f64),
+        ("refused_total", gate.refused as f64),
+        ("waiting", gate.waiting as f64),
+    ]
 }

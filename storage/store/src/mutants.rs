@@ -78,6 +78,16 @@ pub enum Mutant {
     ForceCampaign,
     /// The news of a peer's end overtakes that peer's last messages (the cluster's mailbox).
     GoneBeforeMessages,
+    /// A leader's pulses pause with its Raft thread (the cluster's silence).
+    PulseFromRaft,
+    /// A follower suspects its leader right after a pause of its own (the cluster's silence).
+    SuspectWhenLate,
+    /// A follower learns nothing from the gaps between pulses (the cluster's silence).
+    ForgetGaps,
+    /// The limit of calls in flight never falls (the runtime's admission).
+    NeverCutLimit,
+    /// The calls of a class are admitted in their order, whoever makes them (the runtime's admission).
+    IgnoreShares,
     /// An office passes on the cluster's response before its replica has the change (the runtime's office).
     AnswerBeforeCopy,
     /// Changes are sent to an office without their request records (the runtime's office).
@@ -140,6 +150,11 @@ impl Mutant {
         Self::RankForever,
         Self::ForceCampaign,
         Self::GoneBeforeMessages,
+        Self::PulseFromRaft,
+        Self::SuspectWhenLate,
+        Self::ForgetGaps,
+        Self::NeverCutLimit,
+        Self::IgnoreShares,
         Self::AnswerBeforeCopy,
         Self::FrameWithoutRequests,
         Self::SkipOfficeFsync,
@@ -188,6 +203,11 @@ impl Mutant {
             Self::RankForever => "rank-forever",
             Self::ForceCampaign => "force-campaign",
             Self::GoneBeforeMessages => "gone-before-messages",
+            Self::PulseFromRaft => "pulse-from-raft",
+            Self::SuspectWhenLate => "suspect-when-late",
+            Self::ForgetGaps => "forget-gaps",
+            Self::NeverCutLimit => "never-cut-limit",
+            Self::IgnoreShares => "ignore-shares",
             Self::AnswerBeforeCopy => "answer-before-copy",
             Self::FrameWithoutRequests => "frame-without-requests",
             Self::SkipOfficeFsync => "skip-office-fsync",

@@ -1,4 +1,4 @@
-//! Priority at admission (ADR 0029). Interactive commands are never delayed. Background work shares one budget, a rate
+//! Priority at admission (ADR 0029). It never delays interactive commands. Background work shares one budget, a rate
 //! that falls when interactive commands become noticeably slower than they are without it.
 //!
 //! The log cannot reorder, so work waits before it reaches its shard. The messages that admitted work causes are not
@@ -53,7 +53,7 @@ impl Budget {
         self.controller.lock().observe(began.saturating_duration_since(self.epoch), self.epoch.elapsed());
     }
 
-    /// Records that a shard is short of room, which reduces the budget to its minimum.
+    /// Records that the leader has turned a command away, which reduces the budget to its minimum.
     pub fn overloaded(&self) {
         self.controller.lock().overloaded(self.epoch.elapsed());
     }

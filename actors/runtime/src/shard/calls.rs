@@ -125,8 +125,7 @@ impl<H> Shard<H> {
             self.admit(Item { work, caller: Some(handle), tries: 0 }, now, env, fx);
             return;
         };
-        if self.callers >= self.settings.calls_max || (!self.outgoing.is_empty() && now < self.stalled_until)
-        {
+        if !self.outgoing.is_empty() && now < self.stalled_until {
             fx.push(Effect::Answer(handle, Answer::NotApplied(Cause::Overloaded)));
             return;
         }
@@ -217,18 +216,8 @@ impl<H> Shard<H> {
         {
             return self.respond(item, Answer::NotApplied(cause), fx);
         }
-        let calls_max = self.settings.entity_calls_max;
-        let all_max = calls_max + self.settings.entity_completions_max;
         match self.entities.get_mut(&key) {
             Some(resident) => {
-                let bound = match &*item.work {
-                    Work::Call(_) => calls_max,
-                    Work::System(system) if system.request.is_some() => calls_max,
-                    Work::System(_) | Work::Message(_) | Work::Timer(_) => all_max,
-                };
-                if resident.pending_count() >= bound {
-                    return self.respond(item, Answer::NotApplied(Cause::EntityBusy), fx);
-                }
                 resident.last_used = now;
                 if resident.phase == Phase::Active {
                     self.deliver(&key, item, now, env, fx);

@@ -50,17 +50,10 @@ use std::{
     sync::Arc,
 };
 
-/// The limits and timeouts of a shard.
+/// The limits and timeouts of a shard. It has no limit on work of its own: [`crate::admission`] bounds the calls, and the courier
+/// and the timer scanner bound their deliveries.
 #[derive(Debug, Clone)]
 pub struct ShardSettings {
-    /// The maximum number of calls in flight per entity. At 10 ms per commit, it lets a queue issue about
-    /// 5,000 tickets a second.
-    pub entity_calls_max: usize,
-    /// Extra in-flight slots per entity for messages and timers, so that new calls cannot starve them.
-    pub entity_completions_max: usize,
-    /// The maximum number of waiting callers per shard: 10 ms of work at 500,000 a second, far more than a
-    /// disk sustains.
-    pub calls_max: usize,
     /// The number of resident entities, about 3 KB each, above which the least recently used are evicted.
     pub resident_max: usize,
     /// An entity that is idle for this long is evicted.
@@ -79,9 +72,6 @@ impl Default for ShardSettings {
     fn default() -> Self {
         let actors = ActorsSection::default();
         Self {
-            entity_calls_max: 64,
-            entity_completions_max: 64,
-            calls_max: 8_192,
             resident_max: actors.resident_max,
             idle_ms: actors.idle_ms(),
             panics_max: 3,

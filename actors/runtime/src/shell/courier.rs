@@ -27,7 +27,8 @@ pub struct CourierTask {
     /// The event queue. The in-flight limit bounds its delivery results, and `feed` bounds its applied
     /// messages.
     pub queue: tokio::sync::Mutex<mpsc::UnboundedReceiver<Event>>,
-    pub metrics: Mutex<CourierMetrics>,
+    /// The gateway reads the backlog from these.
+    pub metrics: Arc<Mutex<CourierMetrics>>,
 }
 
 impl CourierTask {
@@ -57,7 +58,8 @@ impl CourierTask {
             for effect in fx.drain(..) {
                 self.execute(effect);
             }
-            *self.metrics.lock() = core.metrics();
+            let metrics = core.metrics();
+            *self.metrics.lock() = metrics;
         }
     }
 

@@ -2,6 +2,7 @@
 
 use super::inbox::Inbox;
 use crate::{
+    admission::{self, Class},
     cell::{AnyCell, CellEnv, CellInput},
     shard::Input,
     work::Work,
@@ -9,9 +10,9 @@ use crate::{
 use actix::{Actor, ActorContext, Addr, Context, Handler, Message};
 use std::{sync::Arc, time::Instant};
 
-/// The mailbox capacity. It exceeds the per-entity limits on work in flight, so the mailbox never fills. An
-/// empty mailbox costs nothing.
-pub const MAILBOX_CAPACITY: usize = 256;
+/// The mailbox capacity. It exceeds all the calls, messages and timers that a leader can have in flight, so the mailbox
+/// never fills. An empty mailbox costs nothing.
+pub const MAILBOX_CAPACITY: usize = (Class::ALL.len() + 1) * admission::Settings::LEADER.most;
 
 pub struct EntityActor {
     pub activation: u64,

@@ -2,11 +2,11 @@
 //! own actors push to it.
 //!
 //! A push takes an uncontended lock and wakes the shard once per batch. It never blocks or fails, so raft and
-//! apply never wait. The senders bound the queue's length: calls by the caller slots of [`Inboxes`], notices
+//! apply never wait. The senders bound the queue's length: calls by their places in admission, notices
 //! by proposals and tickets, completions by their senders' in-flight limits, and outputs by deliveries.
 
 use super::loaders::FinishedLoad;
-use crate::{call::Answer, shard::Input};
+use crate::{admission::Place, call::Answer, shard::Input};
 use futures::{Stream, task::AtomicWaker};
 use okno_cluster::{
     api::{ShardNotice, ShardPort},
@@ -17,7 +17,7 @@ use std::{
     pin::Pin,
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
     task::{Context, Poll},
 };
@@ -25,32 +25,21 @@ use tokio::sync::oneshot;
 
 /// The response channel of a waiting caller. If it is dropped without a response, the caller sees an unknown
 /// outcome.
-#[derive(Debug)]
 pub struct Caller {
     answer: oneshot::Sender<Answer>,
-    _slot: Option<CallerSlot>,
+    /// The work holds its place until it has ended, even if nobody waits for it any more.
+    _place: Option<Place>,
 }
 
 impl Caller {
-    /// Creates a caller for the cluster's own operations, which need no slot.
-    pub fn internal() -> (Self, oneshot::Receiver<Answer>) {
+    fn new(place: Option<Place>) -> (Self, oneshot::Receiver<Answer>) {
         let (answer, receiver) = oneshot::channel();
-        (Self { answer, _slot: None }, receiver)
+        (Self { answer, _place: place }, receiver)
     }
 
     pub fn respond(self, answer: Answer) {
         // The caller may have stopped waiting.
         let _gone = self.answer.send(answer);
-    }
-}
-
-/// One of a shard's limited caller slots. Dropping it frees the slot.
-#[derive(Debug)]
-struct CallerSlot(Arc<AtomicUsize>);
-
-impl Drop for CallerSlot {
-    fn drop(&mut self) {
-        self.0.fetch_sub(1, Ordering::AcqRel);
     }
 }
 
@@ -61,8 +50,6 @@ pub struct Inbox {
     loaded: Mutex<Vec<FinishedLoad>>,
     waker: AtomicWaker,
     closed: AtomicBool,
-    callers: Arc<AtomicUsize>,
-    callers_max: usize,
     /// Monotonic time of the shard's last turn.
     pub last_turn_ms: AtomicU64,
     /// The number of turns so far, for the watchdog.
@@ -70,15 +57,13 @@ pub struct Inbox {
 }
 
 impl Inbox {
-    pub fn new(callers_max: usize) -> Arc<Self> {
+    pub fn new() -> Arc<Self> {
         Arc::new(Self {
             queue: Mutex::new(Vec::new()),
             calls: Gather::default(),
             loaded: Mutex::new(Vec::new()),
             waker: AtomicWaker::new(),
             closed: AtomicBool::new(false),
-            callers: Arc::new(AtomicUsize::new(0)),
-            callers_max,
             last_turn_ms: AtomicU64::new(0),
             turns: AtomicU64::new(0),
         })
@@ -114,25 +99,10 @@ impl Inbox {
         std::mem::take(&mut self.loaded.lock())
     }
 
-    /// Returns true if half of the caller slots are taken. The other half is reserved for interactive work.
-    pub fn is_crowded(&self) -> bool {
-        self.callers.load(Ordering::Relaxed) * 2 >= self.callers_max
-    }
-
     /// Ends the stream of batches once what is queued has been taken.
     pub fn close(&self) {
         self.closed.store(true, Ordering::Release);
         self.waker.wake();
-    }
-
-    /// Reserves a caller slot. Returns `None` if all are taken.
-    pub fn caller(&self) -> Option<(Caller, oneshot::Receiver<Answer>)> {
-        let slot = CallerSlot(Arc::clone(&self.callers));
-        if self.callers.fetch_add(1, Ordering::AcqRel) >= self.callers_max {
-            return None;
-        }
-        let (answer, receiver) = oneshot::channel();
-        Some((Caller { answer, _slot: Some(slot) }, receiver))
     }
 }
 
@@ -162,10 +132,6 @@ impl Stream for Batches {
     }
 }
 
-/// The error returned when all of a shard's caller slots are taken.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct NoRoom;
-
 /// The inboxes of all shards, addressed by entity key.
 #[derive(Clone)]
 pub struct Inboxes(Arc<[Arc<Inbox>]>);
@@ -184,25 +150,25 @@ impl Inboxes {
         &self.0[usize::from(crate::work::shard_of(entity, shards))]
     }
 
-    /// Submits a call to its entity's shard and returns the receiver for the response.
+    /// Submits an admitted call to its entity's shard and returns the receiver for the response.
     pub async fn call(
         &self,
         work: Arc<crate::work::Work>,
         attempt: u32,
-    ) -> Result<oneshot::Receiver<Answer>, NoRoom> {
-        let inbox = self.of(work.entity());
-        let (handle, receiver) = inbox.caller().ok_or(NoRoom)?;
-        let in_flight = inbox.callers.load(Ordering::Relaxed);
+        place: Place,
+    ) -> oneshot::Receiver<Answer> {
+        let (inbox, in_flight) = (self.of(work.entity()), place.in_flight());
+        let (handle, receiver) = Caller::new(Some(place));
         inbox
             .calls
             .add(Input::Call { work, attempt, handle }, in_flight, |calls| inbox.push_all(calls))
             .await;
-        Ok(receiver)
+        receiver
     }
 
-    /// Submits one of the cluster's own operations, which needs no caller slot.
+    /// Submits one of the cluster's own operations, which needs no admission.
     pub fn internal(&self, work: Arc<crate::work::Work>) -> oneshot::Receiver<Answer> {
-        let (handle, receiver) = Caller::internal();
+        let (handle, receiver) = Caller::new(None);
         self.of(work.entity()).push(Input::Call { work, attempt: 1, handle });
         receiver
     }

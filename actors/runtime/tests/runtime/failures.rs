@@ -64,7 +64,7 @@ async fn a_failed_entitys_backoff_affects_no_other() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cold_entity_takes_as_many_calls_at_once_as_it_may() {
     let world = World::new();
-    let most = ShardSettings::default().entity_calls_max;
+    let most = okno_runtime::admission::Settings::LEADER.start;
     let (target, puts) = (probe("-cold"), (0..most).map(|n| format!("put p{n} 1")).collect::<Vec<_>>());
     for answer in futures::future::join_all(puts.iter().map(|put| world.run(&target, put))).await {
         assert!(matches!(answer, CallResult::Done { .. }), "{answer:?}");

@@ -8,7 +8,7 @@ use crate::{
 };
 use okno_domain::{
     case::{self, Case, LinkAnswer, State, Step},
-    entity::{EntityRef, Kind},
+    entity::{EntityRef, Kind, Principal},
     queue::{self, Purpose},
     registry::{AnyCommand, AnyReply},
     rows,
@@ -356,41 +356,46 @@ async fn passivation_loses_nothing() {
     world.stop().await;
 }
 
-/// An entity accepts a limited number of concurrent calls and rejects the rest with `ENTITY_BUSY`.
+/// While the log is stalled, one caller takes all places. Its further calls wait and are then turned away, and another
+/// caller's call to the same entity gets in at once.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_full_entity_says_so() {
+async fn a_greedy_caller_is_turned_away_and_another_is_not() {
     let world = World::new();
     assert_eq!(reason(&world.run(&probe("-full"), "put a 1").await), "DONE");
+    let limit = world.runtime.metrics().gateway.admission.limit;
     world.log.hold();
-    let calls: Vec<_> = (0..100)
-        .map(|n| {
-            let call = world.call_as(&admin(), &probe("-full"), script(&format!("put p{n} 1")));
-            let gateway = world.runtime.gateway.clone();
-            tokio::spawn(async move { gateway.call(call).await })
-        })
-        .collect();
-    eventually("the log has what one entity may have under way", || {
-        (world.log.waiting() == 64).then_some(())
-    })
-    .await;
+    let start = |caller: &Principal, n: usize| {
+        let call = world.call_as(caller, &probe("-full"), script(&format!("put p{n} 1")));
+        let gateway = world.runtime.gateway.clone();
+        tokio::spawn(async move { gateway.call(call).await })
+    };
+    let calls: Vec<_> = (0..limit + 36).map(|n| start(&admin(), n)).collect();
+    eventually("the log has the admitted calls", || (world.log.waiting() == limit).then_some(())).await;
+    let other = start(&Principal { id: "other".into(), ..admin() }, 0);
+    eventually("the log has the other caller's too", || (world.log.waiting() == limit + 1).then_some(()))
+        .await;
     eventually("the rest was turned away", || {
         (calls.iter().filter(|call| call.is_finished()).count() == 36).then_some(())
     })
     .await;
     world.log.resume();
-    let mut busy = 0;
+    let mut turned_away = 0;
     for call in calls {
         match call.await.expect("no panic") {
             CallResult::Done { .. } => {}
             CallResult::NotApplied { reason, retry_after_ms } => {
-                assert_eq!(reason, "ENTITY_BUSY");
+                assert_eq!(reason, "OVERLOADED");
                 assert!(retry_after_ms > 0);
-                busy += 1;
+                turned_away += 1;
             }
             other => panic!("{other:?}"),
         }
     }
-    assert_eq!(busy, 36);
+    assert_eq!((turned_away, reason(&other.await.expect("no panic"))), (36, "DONE"));
+    eventually("all places are free", || {
+        (world.runtime.metrics().gateway.admission.in_flight == 0).then_some(())
+    })
+    .await;
     world.stop().await;
 }
 

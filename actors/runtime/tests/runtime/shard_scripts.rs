@@ -63,9 +63,6 @@ struct Script {
 
 fn settings() -> ShardSettings {
     ShardSettings {
-        entity_calls_max: 4,
-        entity_completions_max: 1,
-        calls_max: 6,
         resident_max: 3,
         idle_ms: 10_000,
         panics_max: 3,

@@ -13,7 +13,7 @@ use std::time::{Duration, SystemTime};
 use tonic::transport::Channel;
 
 /// The call deadline, longer than any outage that a test causes on purpose.
-const CALL_WITHIN: Duration = Duration::from_secs(40);
+pub const CALL_WITHIN: Duration = Duration::from_secs(40);
 const STATUS_WITHIN: Duration = Duration::from_secs(2);
 
 /// How far the running cluster's clocks are ahead of this process's clock, in milliseconds.

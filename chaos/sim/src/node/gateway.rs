@@ -23,7 +23,6 @@ use okno_runtime::{
     attempts::{self, Destination, RetryState, Step, WireIn},
     call::{Answer, CallResult, Cause},
     codec,
-    shard::Input,
     work::Work,
 };
 use okno_storage::commit::EntityKey;
@@ -216,13 +215,7 @@ impl Process {
             Ok(Destination::Here) => {
                 call.at = CallStage::Shard;
                 self.gateway.last = Some(work.entity().clone());
-                let shard = self.shard_for(work.entity());
-                if self.shards[shard].callers >= w.tune.shard.calls_max {
-                    return self.call_answered(w, id, round, Answer::NotApplied(Cause::Overloaded));
-                }
-                self.shards[shard].callers += 1;
-                let handle = Handle::Call { call: id, round };
-                self.input(w, shard, Input::Call { work, attempt, handle });
+                self.admit(w, work, attempt, Handle::Call { call: id, round });
             }
             Ok(Destination::Leader(leader)) => {
                 let payload = match attempts::encode(&work, self.reader.level(), attempt, left) {
@@ -381,12 +374,7 @@ impl Process {
             Ok(work) => Arc::new(work),
             Err(refusal) => return self.received_answered(w, own, &Answer::Refused(*refusal)),
         };
-        let shard = self.shard_for(work.entity());
-        if self.shards[shard].callers >= w.tune.shard.calls_max {
-            return self.received_answered(w, own, &Answer::NotApplied(Cause::Overloaded));
-        }
-        self.shards[shard].callers += 1;
-        self.input(w, shard, Input::Call { work, attempt, handle: Handle::Received(own) });
+        self.admit(w, work, attempt, Handle::Received(own));
         self.at_mono(w, deadline_ms, SimEvent::Received(own));
     }
 

@@ -3,6 +3,7 @@
 //! submodule replaces one of the production shells (threads, actors or tasks) around those state
 //! machines.
 
+mod admission;
 mod apply;
 mod gateway;
 mod host;
@@ -83,6 +84,7 @@ struct RaftThread {
     tick_due: bool,
     wake: Wakeup,
     append: Option<Writing>,
+    turns: u64,
     appends: u64,
     /// The time at which the last append began.
     began_us: u64,
@@ -160,6 +162,7 @@ pub struct Process {
     /// The leadership term last reported to the courier and the timer scanner.
     notified_term: Option<Option<u64>>,
     gateway: Gateway,
+    admission: admission::Admission,
     lease_tasks: LeaseTasks,
     owners: Owners,
     streams: streams::Streams,
@@ -282,6 +285,7 @@ impl Process {
             },
             notified_term: None,
             gateway: Gateway::default(),
+            admission: admission::Admission::new(w.tune.admission),
             lease_tasks: LeaseTasks::default(),
             owners: Owners::default(),
             streams: streams::Streams::default(),
@@ -298,6 +302,9 @@ impl Process {
         live.at(w, first, SimEvent::Tick);
         let gossip = 1 + w.wake_us(ix) * 50;
         live.at(w, gossip, SimEvent::Gossip);
+        if w.tune.pulses {
+            live.at(w, gossip, SimEvent::Pulse);
+        }
         Ok(live)
     }
 
@@ -501,6 +508,8 @@ impl Process {
             SimEvent::Unreachable(node) => self.unreachable(w, node),
             SimEvent::Gone(node) => self.push(w, Event::Gone(node as u64 + 1)),
             SimEvent::ReceivedEarly(own) => return self.end_early_wait(w, own),
+            SimEvent::Patience(ticket) => return self.end_patience(w, ticket),
+            SimEvent::Pulse => return self.pulse(w),
             SimEvent::Arrive(_)
             | SimEvent::Client { .. }
             | SimEvent::Start { .. }
@@ -515,14 +524,15 @@ impl Process {
     /// Samples the lengths of the node's queues for the bounded-memory invariant.
     pub fn sample(&self, w: &mut Core) {
         use okno_cluster::settings::INBOX_MESSAGES_MAX;
-        let (proposals_max, reads_max, calls_max) =
-            (w.tune.in_flight_max.max(crate::params::TURN_MAX), w.tune.reads_max, w.tune.shard.calls_max);
+        let (proposals_max, reads_max) =
+            (w.tune.in_flight_max.max(crate::params::TURN_MAX), w.tune.reads_max);
+        let calls_max = okno_runtime::admission::Class::ALL.len() * w.tune.admission.most;
+        w.watch.peak("admitted calls", self.admission.in_flight(), calls_max);
         w.watch.peak("raft messages waiting", self.raft.mail.messages_waiting(), INBOX_MESSAGES_MAX);
         w.watch.peak("proposals in flight", self.proposals, proposals_max);
         w.watch.peak("proposals in the table", self.table.waiting(), proposals_max);
         w.watch.peak("reads open", self.reads_open, reads_max);
         for host in &self.shards {
-            w.watch.peak("callers of a shard", host.callers, calls_max);
             w.watch.peak("mailbox of an entity", host.longest_mailbox(), 256);
         }
     }

@@ -18,6 +18,7 @@ use okno_cluster::{
         event::{Event, Install, Persist, ReadId},
         latency::Slowness,
         retention::Retention,
+        silence::{Due, PULSE_EVERY},
         steps,
         table::{Answers, Table, by_shard},
         turn::{self, Action, Append, Reply, Shell, TurnRunner},
@@ -187,6 +188,7 @@ impl Process {
         if self.raft.append.is_some() || self.turns.is_none() {
             return;
         }
+        self.raft.turns += 1;
         let mut taken = self.raft.mail.take(Vec::new());
         let tick = std::mem::take(&mut self.raft.tick_due);
         if tick {
@@ -241,7 +243,8 @@ impl Process {
         let Some(writing) = &mut self.raft.append else { return };
         writing.fails = std::mem::take(&mut disk.fail);
         let (low, high) = disk.slow_us.unwrap_or(w.tune.append_us);
-        let mut takes = w.rng.disk.gen_range(low..=high);
+        let mut takes =
+            w.rng.disk.gen_range(low..=high) + w.tune.commit_us * writing.append.persist.entries.len() as u64;
         if let Some(hang) = disk.hang_us.take() {
             takes += hang;
         }
@@ -341,6 +344,30 @@ impl Process {
         if let Some(reply) = turn::reply_closed(event) {
             self.reply(w, reply);
         }
+    }
+
+    /// Sends a pulse or checks for one. Returns true if the leader has come under suspicion.
+    pub(super) fn pulse(&mut self, w: &mut Core) -> bool {
+        self.at(w, self.clock.span_us(us(PULSE_EVERY)), SimEvent::Pulse);
+        let now_ms = self.now_ms(w);
+        match self.peers.silence.tick(self.role, self.raft.turns, now_ms) {
+            Some(Due::Pulse(term)) => {
+                for to in self.greeted.keys() {
+                    w.send_lossy(self.ix, *to, Packet::Pulse(term));
+                }
+                false
+            }
+            Some(Due::Suspicion(leader)) => {
+                self.push(w, Event::Gone(leader));
+                true
+            }
+            None => false,
+        }
+    }
+
+    pub fn on_pulse(&mut self, w: &Core, from: u64, term: u64) {
+        let now_ms = self.now_ms(w);
+        self.peers.silence.on_pulse(from, term, now_ms);
     }
 
     // Gossip: members, clocks and hashes.

@@ -1,8 +1,8 @@
 //! The virtual shards and entity actors. A shard's turn ([`shard::turn`]), its state machine and the cells
-//! are production code. Mailboxes, caller slots and decision latency are simulated, because production uses
+//! are production code. Mailboxes and decision latency are simulated, because production uses
 //! actix and threads for them.
 
-use super::{Map, Process, Stamped};
+use super::{Map, Process, Stamped, admission::Place};
 use crate::{
     core::{CLOCK_GOOD_MS, Core, DRIFT_MAX_PPM, ExitKind},
     queue::{SimEvent, Wakeup},
@@ -46,19 +46,14 @@ pub enum Handle {
     },
     /// A call another node forwarded.
     Received(u64),
+    /// One of the above, with its place at the gate.
+    Admitted(Box<(Handle, Place)>),
     Bury(MessageKey),
     Time,
     Purge,
     Marker,
     /// The response is discarded.
     Nobody,
-}
-
-impl Handle {
-    /// Returns true if the caller occupies one of the shard's bounded caller slots.
-    const fn holds_slot(&self) -> bool {
-        matches!(self, Self::Call { .. } | Self::Received(_))
-    }
 }
 
 /// The number of panics to inject on a host, in whichever entities run next.
@@ -116,7 +111,6 @@ pub struct ShardHost {
     inbox: Vec<Input<Handle>>,
     pub wake: Wakeup,
     actors: Map<u64, EntityActor>,
-    pub callers: usize,
     term: Option<u64>,
 }
 
@@ -129,7 +123,6 @@ impl ShardHost {
             inbox: Vec::new(),
             wake: Wakeup::default(),
             actors: Map::new(),
-            callers: 0,
             term: None,
         }
     }
@@ -208,12 +201,7 @@ impl shard::Host<Handle> for ShardShell<'_> {
                     core.on(Input::NotProposed { proposals, error }, now, env, fx);
                 }
             }
-            Effect::Answer(handle, answer) => {
-                if handle.holds_slot() {
-                    live.shards[shard].callers -= 1;
-                }
-                live.answered(w, handle, answer);
-            }
+            Effect::Answer(handle, answer) => live.answered(w, handle, answer),
             Effect::Confirm(ticket) => live.confirm(w, shard, ticket),
             Effect::Load { activation, entity, term } => {
                 let result = live.load(w, shard, activation, &entity, term);
@@ -397,8 +385,12 @@ impl Process {
         }
     }
 
-    fn answered(&mut self, w: &mut Core, handle: Handle, answer: Answer) {
+    pub(super) fn answered(&mut self, w: &mut Core, handle: Handle, answer: Answer) {
         match handle {
+            Handle::Admitted(admitted) => {
+                self.free_place(w, &admitted.1, &answer);
+                self.answered(w, admitted.0, answer);
+            }
             Handle::Call { call, round } => self.call_answered(w, call, round, answer),
             Handle::Received(id) => self.received_answered(w, id, &answer),
             Handle::Bury(key) => {

@@ -7,18 +7,29 @@
 //! - Refuse what is not gRPC.
 //! - Identify the caller by the connection's certificate. A web server's call with a session counts as a call
 //!   of that person or device.
+//! - Turn the call away if the node is overloaded and its caller has had its share ([`door`]).
 //! - Check that this kind of caller may call the method. Denials go to the security log.
 //! - Check that a person still works here, and end a stream whose holder loses a right (`rights`).
 //! - Check that the node is currently serving, and end its calls when it closes for a standby ([`site`]).
 //! - Run the handler under its deadline, and catch panics.
 
 pub(crate) mod bounded;
+mod callers;
+mod deadline;
+pub mod door;
 pub mod multiplex;
 pub mod office_proxy;
 mod rights;
 pub mod site;
 
-use self::{rights::StreamRights, site::SiteIds};
+pub use deadline::deadline_of;
+
+use self::{
+    deadline::response_margin,
+    door::{Door, Verdict},
+    rights::StreamRights,
+    site::SiteIds,
+};
 use crate::{
     access::{self, Listener, Rule, audit::Audit, recorder::Recorder},
     failure::{Failure, Language},
@@ -36,9 +47,13 @@ use okno_infra::{
     tls::ConnectionInfo,
     traces::{CallSpan, TRACEPARENT_MAX, Traces},
 };
-use okno_runtime::intake::{Intake, Rejection};
+use okno_runtime::{
+    admission::Arrival,
+    intake::{Intake, Rejection},
+};
 use std::{
     convert::Infallible,
+    ops::ControlFlow,
     panic::AssertUnwindSafe,
     sync::Arc,
     task::{Context, Poll},
@@ -47,12 +62,6 @@ use std::{
 use tonic::body::Body;
 use tower::Service;
 
-/// Longer deadlines are capped at this value, which also bounds how long a call holds memory.
-const DEADLINE_MAX: Duration = Duration::from_secs(600);
-/// The bounds of the time reserved for the response to reach the caller, which is normally a tenth of the
-/// caller's timeout. A caller whose timer fires first considers the node lost, and never learns the reason.
-const RESPONSE_MARGIN_MIN: Duration = Duration::from_millis(3);
-const RESPONSE_MARGIN_MAX: Duration = Duration::from_millis(500);
 /// The time within which a stream is opened or refused. Okno's client waits 3 s for this, including
 /// connecting.
 const STREAM_OPEN_TIMEOUT: Duration = Duration::from_secs(2);
@@ -109,8 +118,10 @@ pub struct MiddlewareState {
     pub site: SiteIds,
     /// The leader's id, if it is known.
     pub leader: ArcSwap<Option<HeaderValue>>,
-    /// Admission control, which decides which classes of work are currently accepted.
+    /// Says which classes of work a shortage of power still lets in.
     pub intake: Arc<Intake>,
+    /// `None` on the peer listener.
+    pub door: Option<Arc<Door>>,
     pub traces: Arc<Traces>,
     /// Resolves the sessions in web servers' calls. `None` on the peer listener.
     pub sessions: Option<Arc<Sessions>>,
@@ -141,7 +152,7 @@ where
 {
     type Response = Response<Body>;
     type Error = Infallible;
-    type Future = BoxFuture<'static, Result<Response<Body>, Infallible>>;
+    type Future = ResponseFuture;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
         self.inner.poll_ready(context)
@@ -157,13 +168,26 @@ where
             // The inner services are always ready, so a clone is ready too.
             return self.clone().with_session(sessions.clone(), server, request).boxed();
         }
+        let (request, arrival) = match self.state.knock(request) {
+            ControlFlow::Continue(entering) => entering,
+            ControlFlow::Break(refusal) => return refusal,
+        };
         if let Some(sessions) = &self.state.sessions
             && let Some((connection, rule)) = self.state.revocable(&request)
         {
-            return self.clone().with_certificate(sessions.clone(), connection, rule, request).boxed();
+            return self
+                .clone()
+                .with_certificate(sessions.clone(), connection, rule, request, arrival)
+                .boxed();
         }
-        self.pass(request)
+        self.pass(request, arrival)
     }
+}
+
+type ResponseFuture = BoxFuture<'static, Result<Response<Body>, Infallible>>;
+
+fn language_of(headers: &HeaderMap) -> Language {
+    Language::from_header(headers.get(http::header::ACCEPT_LANGUAGE).map(HeaderValue::as_bytes))
 }
 
 /// Refuses a request in another format, such as JSON. A gRPC status would reach its sender as a success with an empty body.
@@ -198,9 +222,7 @@ where
         server: Arc<ConnectionInfo>,
         mut request: Request<Body>,
     ) -> Result<Response<Body>, Infallible> {
-        let language = Language::from_header(
-            request.headers().get(http::header::ACCEPT_LANGUAGE).map(HeaderValue::as_bytes),
-        );
+        let language = language_of(request.headers());
         let web = server.caller.as_ref().expect("checked before");
         let remote = sessions::address(request.headers(), server.remote);
         let method = request.uri().path().to_owned();
@@ -222,7 +244,11 @@ where
         if let Some(session) = &session {
             request.extensions_mut().insert(session.clone());
         }
-        Ok(until_rights_end(self.pass(request).await?, rights, language))
+        let response = match self.state.knock(request) {
+            ControlFlow::Continue((request, arrival)) => self.pass(request, arrival),
+            ControlFlow::Break(refusal) => refusal,
+        };
+        Ok(until_rights_end(response.await?, rights, language))
     }
 
     /// Handles a call by a person's certificate or by one that a grant can limit, or a stream by a device's.
@@ -232,10 +258,9 @@ where
         connection: Arc<ConnectionInfo>,
         rule: &'static Rule,
         request: Request<Body>,
+        arrival: Option<Arrival>,
     ) -> Result<Response<Body>, Infallible> {
-        let language = Language::from_header(
-            request.headers().get(http::header::ACCEPT_LANGUAGE).map(HeaderValue::as_bytes),
-        );
+        let language = language_of(request.headers());
         let (caller, query) = (connection.caller.as_ref().expect("checked before"), sessions.query());
         let employed = || {
             // The state of a cluster can be read before an `admin` has loaded its first directory.
@@ -265,7 +290,7 @@ where
         let guarded = rule.stream
             && (caller.kind != Kind::Operator || query.world().directory.person(&caller.id).is_some());
         let rights = guarded.then(|| StreamRights::of(&sessions, caller, rule, None)).flatten();
-        let response = self.pass(request).await?;
+        let response = self.pass(request, arrival).await?;
         // A read may have caught up with a commit that ended the person's access before the call began.
         if rule.class.is_none()
             && query.applied().0 != checked_at
@@ -276,28 +301,44 @@ where
         Ok(until_rights_end(response, rights, language))
     }
 
-    fn pass(&mut self, mut request: Request<Body>) -> BoxFuture<'static, Result<Response<Body>, Infallible>> {
-        let language = Language::from_header(
-            request.headers().get(http::header::ACCEPT_LANGUAGE).map(HeaderValue::as_bytes),
-        );
+    /// `arrival` is the call's place or turn at the door, unless it is exempt.
+    fn pass(&mut self, mut request: Request<Body>, arrival: Option<Arrival>) -> ResponseFuture {
+        let language = language_of(request.headers());
         let started = Instant::now();
         let listener = self.state.listener;
         let rule_index = access::find(request.uri().path())
             .filter(|rule_index| access::RULES[*rule_index].listener == listener);
-        let (rule_index, latest, span) = match self.state.admit(&mut request, rule_index, language) {
-            Ok(admitted) => admitted,
-            Err(failure) => {
-                let response = self.state.finish(failure.status(language).into_http());
-                if let Some(rule_index) = rule_index {
-                    self.state.metrics.observe(rule_index, code_of(&response), started.elapsed());
+        let connection = request.extensions().get::<Arc<ConnectionInfo>>().cloned();
+        let Admitted { rule_index, deadline, latest, span } =
+            match self.state.admit(&mut request, rule_index, language) {
+                Ok(admitted) => admitted,
+                Err(failure) => {
+                    let response = failure.status(language).into_http();
+                    let response =
+                        self.state.ended(response, rule_index, connection.as_deref(), (started, None));
+                    return std::future::ready(Ok(response)).boxed();
                 }
-                return std::future::ready(Ok(response)).boxed();
-            }
-        };
+            };
         let rule = &access::RULES[rule_index];
         let state = self.state.clone();
+        // The handler does nothing until it is polled.
         let call = AssertUnwindSafe(self.inner.call(request)).catch_unwind();
         async move {
+            let _place = match arrival {
+                Some(arrival) => {
+                    let Some(place) = arrival.place(deadline).await else {
+                        let response = door::refusal(language);
+                        return Ok(state.ended(
+                            response,
+                            Some(rule_index),
+                            connection.as_deref(),
+                            (started, span),
+                        ));
+                    };
+                    Some(place)
+                }
+                None => None,
+            };
             let outcome = if rule.stream {
                 Ok(call.await)
             } else {
@@ -318,15 +359,20 @@ where
                 }
                 Err(_) => Failure::DeadlineExceeded.status(language).into_http(),
             };
-            let code = code_of(&response);
-            state.metrics.observe(rule_index, code, started.elapsed());
-            if let Some(span) = span {
-                span.end(code);
-            }
-            Ok(state.finish(response))
+            Ok(state.ended(response, Some(rule_index), connection.as_deref(), (started, span)))
         }
         .boxed()
     }
+}
+
+/// A call that may proceed.
+struct Admitted {
+    /// The index of its access rule.
+    rule_index: usize,
+    /// The time by which the handler must respond, and the one at which the middleware responds if the handler has not.
+    deadline: Instant,
+    latest: Instant,
+    span: Option<CallSpan>,
 }
 
 /// Wraps a response stream so that it ends when the session or the rights that opened it end.
@@ -363,6 +409,33 @@ fn code_of(response: &Response<Body>) -> u8 {
 }
 
 impl MiddlewareState {
+    /// Takes a call to the door. It goes on with its arrival there, or ends with the refusal.
+    fn knock(
+        self: &Arc<Self>,
+        request: Request<Body>,
+    ) -> ControlFlow<ResponseFuture, (Request<Body>, Option<Arrival>)> {
+        let Some(door) = &self.door else { return ControlFlow::Continue((request, None)) };
+        let connection = request.extensions().get::<Arc<ConnectionInfo>>();
+        let caller = connection.and_then(|connection| connection.caller.as_ref().ok());
+        // A call without an identity or a method is refused later, with its reason.
+        let (Some(caller), Some(rule_index)) = (caller, access::find(request.uri().path())) else {
+            return ControlFlow::Continue((request, None));
+        };
+        match door.arrive(caller, &access::RULES[rule_index]) {
+            Verdict::Exempt => return ControlFlow::Continue((request, None)),
+            Verdict::Enters(arrival) => return ControlFlow::Continue((request, Some(arrival))),
+            Verdict::Refused => {}
+        }
+        let (state, door, connection, started) =
+            (self.clone(), door.clone(), connection.cloned(), Instant::now());
+        let (language, body) = (language_of(request.headers()), request.into_body());
+        let refusal = async move {
+            let response = door.refuse(body, language).await;
+            Ok(state.ended(response, Some(rule_index), connection.as_deref(), (started, None)))
+        };
+        ControlFlow::Break(refusal.boxed())
+    }
+
     /// Returns the call's connection and rule if the directory or an account can take its certificate's rights away.
     /// Health checks and reflection hold no data of the region, and a node that is not serving has no usable store.
     fn revocable(&self, request: &Request<Body>) -> Option<(Arc<ConnectionInfo>, &'static Rule)> {
@@ -380,15 +453,13 @@ impl MiddlewareState {
         applies.then(|| (connection.clone(), rule))
     }
 
-    /// Decides whether the call may proceed, and adds the [`CallContext`] to its extensions. Returns the
-    /// index of the access rule, the time at which the middleware responds if the handler has not, and the
-    /// trace span.
+    /// Decides whether the call may proceed, and adds the [`CallContext`] to its extensions.
     fn admit(
         &self,
         request: &mut Request<Body>,
         rule_index: Option<usize>,
         language: Language,
-    ) -> Result<(usize, Instant, Option<CallSpan>), Failure> {
+    ) -> Result<Admitted, Failure> {
         let method = request.uri().path();
         let connection = request.extensions().get::<Arc<ConnectionInfo>>().cloned();
         let connection =
@@ -445,6 +516,8 @@ impl MiddlewareState {
         if rule.stream {
             given = given.min(STREAM_OPEN_TIMEOUT);
         }
+        // The caller's timer has been running while the call waited for a network thread.
+        given -= self.door.as_ref().map_or(Duration::ZERO, |door| door.delay().min(given / 2));
         let (over, way_back) = (Instant::now() + given, response_margin(given));
         let (deadline, latest) = (over - way_back, over - way_back / 2);
         if self.listener == Listener::Peers {
@@ -473,7 +546,7 @@ impl MiddlewareState {
             session,
             audit,
         });
-        Ok((rule_index, latest, span))
+        Ok(Admitted { rule_index, deadline, latest, span })
     }
 
     fn serving(&self) -> Result<(), Failure> {
@@ -528,6 +601,28 @@ impl MiddlewareState {
         failure.status(language).into_http()
     }
 
+    /// Counts a call that began at `started` in the metrics, for its caller and in its trace, and finishes its response.
+    fn ended(
+        &self,
+        response: Response<Body>,
+        rule_index: Option<usize>,
+        connection: Option<&ConnectionInfo>,
+        (started, span): (Instant, Option<CallSpan>),
+    ) -> Response<Body> {
+        let (code, now) = (code_of(&response), Instant::now());
+        if let Some(rule_index) = rule_index {
+            self.metrics.observe(rule_index, code, now - started);
+        }
+        if let (Some(door), Some(Ok(caller))) = (&self.door, connection.map(|connection| &connection.caller))
+        {
+            door.callers.count(&caller.principal, code == tonic::Code::ResourceExhausted as u8, now);
+        }
+        if let Some(span) = span {
+            span.end(code);
+        }
+        self.finish(response)
+    }
+
     /// Adds headers that identify the serving node and the leader to a response.
     fn finish(&self, mut response: Response<Body>) -> Response<Body> {
         let headers = response.headers_mut();
@@ -539,66 +634,5 @@ impl MiddlewareState {
             headers.insert(okno_proto::metadata::REPLACES, replaced.clone());
         }
         response
-    }
-}
-
-/// Returns the caller's `grpc-timeout`, or `default` if it is absent or malformed, clamped to the supported
-/// range.
-pub fn deadline_of(headers: &HeaderMap, default: Duration) -> Duration {
-    let parsed = headers.get("grpc-timeout").and_then(|value| value.to_str().ok()).and_then(|text| {
-        let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
-        if digits.is_empty() || digits.len() > 8 {
-            return None;
-        }
-        let amount: u64 = digits.parse().ok()?;
-        Some(match unit {
-            "H" => Duration::from_secs(amount.saturating_mul(3_600)),
-            "M" => Duration::from_secs(amount.saturating_mul(60)),
-            "S" => Duration::from_secs(amount),
-            "m" => Duration::from_millis(amount),
-            "u" => Duration::from_micros(amount),
-            "n" => Duration::from_nanos(amount),
-            _ => return None,
-        })
-    });
-    parsed.unwrap_or(default).clamp(RESPONSE_MARGIN_MIN * 2, DEADLINE_MAX)
-}
-
-/// Returns the part of the caller's timeout that is reserved for the response to reach the caller.
-fn response_margin(given: Duration) -> Duration {
-    (given / 10).clamp(RESPONSE_MARGIN_MIN, RESPONSE_MARGIN_MAX)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn deadlines_are_read_and_bounded() {
-        let default = Duration::from_secs(15);
-        let check = |text: Option<&str>, expected: Duration| {
-            let mut headers = HeaderMap::new();
-            if let Some(text) = text {
-                headers.insert("grpc-timeout", HeaderValue::from_str(text).expect("ascii"));
-            }
-            assert_eq!(deadline_of(&headers, default), expected, "{text:?}");
-        };
-        check(None, default);
-        check(Some("250m"), Duration::from_millis(250));
-        check(Some("2S"), Duration::from_secs(2));
-        check(Some("1H"), DEADLINE_MAX);
-        check(Some("99999999H"), DEADLINE_MAX);
-        check(Some("1n"), RESPONSE_MARGIN_MIN * 2);
-        check(Some("123456789S"), default);
-        check(Some("S"), default);
-        check(Some(""), default);
-        check(Some("5x"), default);
-        for (given, left) in [(6, 3), (250, 25), (3_000, 300), (600_000, 500)] {
-            assert_eq!(
-                response_margin(Duration::from_millis(given)),
-                Duration::from_millis(left),
-                "{given} ms"
-            );
-        }
     }
 }

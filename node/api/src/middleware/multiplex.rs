@@ -4,12 +4,9 @@
 //! below, so a call passes the same checks as one that arrives alone. The stream itself gives no rights and has no
 //! access rule.
 
-use crate::{
-    access,
-    failure::{Failure, Language},
-    rpc::Unframed,
-};
-use futures::{FutureExt, future::BoxFuture};
+use super::{ResponseFuture, language_of};
+use crate::{access, failure::Failure, rpc::Unframed};
+use futures::FutureExt;
 use http::{HeaderName, HeaderValue, Request, Response};
 use okno_client::multiplex::coalesced;
 use okno_infra::{
@@ -51,8 +48,6 @@ const LIFETIME: Duration = Duration::from_secs(60);
 const CLOSING_GRACE: Duration = Duration::from_secs(10);
 /// The largest value of `grpc-timeout`, which has at most eight digits.
 const TIMEOUT_MS_MAX: u32 = 99_999_999;
-
-type ResponseFuture = BoxFuture<'static, Result<Response<Body>, Infallible>>;
 
 #[derive(Clone)]
 pub struct MultiplexLayer {
@@ -117,7 +112,7 @@ where
         let place = self.layer.streams.take(&caller.principal).filter(|_| !self.layer.stop.is_cancelled());
         let Some(place) = place else {
             let full = Failure::exhausted("OVERLOADED", "this node takes no more streams of calls");
-            return std::future::ready(Ok(full.status(language_of(&request)).into_http())).boxed();
+            return std::future::ready(Ok(full.status(language_of(request.headers())).into_http())).boxed();
         };
         // The inner services are always ready, so a clone is ready too.
         let stream = CallStream {
@@ -138,10 +133,6 @@ where
             .max_decoding_message_size(REQUEST_BYTES_MAX);
         async move { Ok(grpc.streaming(service, request).await) }.boxed()
     }
-}
-
-fn language_of(request: &Request<Body>) -> Language {
-    Language::from_header(request.headers().get(http::header::ACCEPT_LANGUAGE).map(HeaderValue::as_bytes))
 }
 
 struct CallStream<S> {
@@ -197,7 +188,7 @@ impl<S: Service<Request<Body>, Future = ResponseFuture>> CallStream<S> {
 fn request_of(call: CallRequest, connection: &Arc<ConnectionInfo>) -> Result<Request<Body>, Status> {
     let mut request = Request::new(Body::empty());
     let invalid = |request: &Request<Body>, field, russian, english| {
-        Failure::field(field, russian, english).status(language_of(request))
+        Failure::field(field, russian, english).status(language_of(request.headers()))
     };
     for (name, value) in call.metadata {
         let header = HeaderName::try_from(name).ok().zip(HeaderValue::try_from(value).ok());

@@ -160,6 +160,10 @@ described! {
     Gauge "okno_disk_reserve_bytes" "Disk space reserved for the final writes when the disk fills up";
     Gauge "okno_disk_size_bytes" "Size of the data directory's file system";
     Gauge "okno_disk_slow" "1 while the disk responds slowly";
+    Gauge "okno_door_delay_seconds" "Time that a call waits for a network thread; 0 unless the node is busy";
+    Gauge "okno_door_limit" "Calls that this node lets run at once; it falls under overload";
+    Counter "okno_door_refused_total" "Calls that this node turned away on arrival because their caller had had its share";
+    Gauge "okno_door_waiting" "Calls that wait for a place on this node";
     Gauge "okno_duty_last_success_timestamp_seconds" "Time of each background duty's last success on this node";
     Gauge "okno_entities_quarantined" "Entities quarantined after repeated failures; the count is capped at 1000";
     Counter "okno_feed_delivered_total" "Feed messages accepted by the recipient";
@@ -208,6 +212,9 @@ described! {
     Gauge "okno_queue_tickets" "Tickets of each office's latest day, by state";
     Gauge "okno_queue_windows" "Windows that are open, on a break or unattended, across all offices";
     Counter "okno_runtime_activations_total" "Entities loaded into memory";
+    Gauge "okno_runtime_admission_limit" "Commands that the leader lets run at once; it falls under overload";
+    Counter "okno_runtime_admission_refused_total" "Commands that the leader turned away because their caller had had its share";
+    Gauge "okno_runtime_admission_waiting" "Commands that wait for a place at the leader";
     Gauge "okno_runtime_background_budget" "Units of background work that the leader admits each second: 50 to 100,000";
     Gauge "okno_runtime_background_reference_seconds" "The p99 of interactive commands without background work, as the leader estimates it";
     Counter "okno_runtime_background_shed_total" "Background commands refused to leave room for interactive ones";

@@ -185,6 +185,8 @@ impl Node {
         let (cluster, seen) = (self.cluster.clone(), self.cluster.clone());
         metrics.add("cluster", Box::new(move || cluster.metrics()));
         metrics.add_samples(Box::new(move || samples::cluster(&seen)));
+        let door = backend.door.clone();
+        metrics.add("door", Box::new(move || wiring::door_metrics(&door)));
         let started = Instant::now();
         metrics.add_samples(Box::new(move || samples::program(started)));
         if let Some(home) = self.home.clone() {

@@ -5,6 +5,7 @@ mod erased_restore;
 mod failover;
 mod false_history;
 mod lineage;
+mod overload;
 mod panics;
 mod power;
 mod quarantine;

@@ -108,7 +108,7 @@ methods! {
     }
     "grpc.health.v1.Health" {
         Check "Просмотр состояния узла" "Viewing a node's state" Never Nothing Online [Always]
-            callers[operator workstation kiosk board connector portal auditor admin] roles[*] outside[*] admin[*];
+            callers[operator workstation kiosk board connector portal auditor admin web telephone partner] roles[*] outside[*] admin[*];
         Watch "Просмотр состояния узла" "Viewing a node's state" Never Nothing Online [Stream Always]
             callers[operator workstation kiosk board connector portal auditor admin] roles[*] outside[*] admin[*];
     }

@@ -143,8 +143,9 @@ async fn get_metrics(
     _: v1::GetMetricsRequest,
 ) -> Result<v1::GetMetricsResponse> {
     let slow_calls = ops.traces.slow_calls.list();
+    let busiest_callers = call.door.callers.busiest(std::time::Instant::now());
     let text = tokio::task::spawn_blocking(move || ops.render_metrics()).await.map_err(|_| panicked())?;
-    Ok(v1::GetMetricsResponse { served_by: call.node_id, text, slow_calls })
+    Ok(v1::GetMetricsResponse { served_by: call.node_id, text, slow_calls, busiest_callers })
 }
 
 async fn get_log_filter(

@@ -119,8 +119,10 @@ async fn sample(session: &Session, begun: Instant) -> ClusterSample {
             Ok(status) => one.status = Some(status),
             Err(error) => one.error = format!("{}: {}", error.reason(), error.problem().message),
         }
-        one.slow_calls =
-            metrics.answer.as_ref().map(|metrics| metrics.slow_calls.clone()).unwrap_or_default();
+        if let Ok(metrics) = &metrics.answer {
+            one.slow_calls.clone_from(&metrics.slow_calls);
+            one.busiest_callers.clone_from(&metrics.busiest_callers);
+        }
         // A node of another version may expose metrics that this parser rejects. Its other data is still
         // displayed.
         one.metrics = metrics.answer.ok().and_then(|metrics| Exposition::parse(&metrics.text).ok());
@@ -146,7 +148,7 @@ fn print(session: &Session, view: &View) -> Result<(), Failure> {
             for alarm in &view.alarms {
                 output::line(&format!("node {}  {}  {}", alarm.node_id, alarm.kind, alarm.reason));
             }
-            screen::slow_calls(view).for_each(|line| output::line(&line));
+            screen::callers(view).chain(screen::slow_calls(view)).for_each(|line| output::line(&line));
         }
     }
     if view.nodes.iter().any(|node| node.node_id != 0) {

@@ -3,10 +3,11 @@
 
 use okno_client::{
     Effect, PATHS,
-    v1::{Alarm, GetHealthResponse, GetStatusResponse, MemberRole, NodePhase},
+    v1::{Alarm, BusyCaller, GetHealthResponse, GetStatusResponse, MemberRole, NodePhase},
 };
 use okno_ops::exposition::{self, Exposition, Labels};
 use serde::Serialize;
+use std::collections::BTreeMap;
 
 /// One endpoint's responses in one sample.
 #[derive(Debug, Clone, Default)]
@@ -15,6 +16,7 @@ pub struct NodeSample {
     pub health: Option<GetHealthResponse>,
     pub metrics: Option<Exposition>,
     pub slow_calls: Vec<String>,
+    pub busiest_callers: Vec<BusyCaller>,
     /// The reason why the endpoint did not respond; empty if it did.
     pub error: String,
 }
@@ -74,7 +76,15 @@ pub struct AlarmRow {
     pub reason: String,
 }
 
-/// Everything that `top` displays: the cluster summary, one row per node, and the alarms.
+/// One caller's calls to all nodes.
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
+pub struct CallerRow {
+    pub caller: String,
+    pub calls_per_second: f64,
+    pub turned_away_per_second: f64,
+}
+
+/// Everything that `top` displays: the cluster summary, one row per node, the alarms and the busiest callers.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 pub struct View {
     pub cluster: String,
@@ -84,6 +94,21 @@ pub struct View {
     pub writes_per_second: f64,
     pub nodes: Vec<NodeRow>,
     pub alarms: Vec<AlarmRow>,
+    /// The busiest comes first.
+    pub callers: Vec<CallerRow>,
+}
+
+fn busiest_callers(sample: &ClusterSample) -> Vec<CallerRow> {
+    let mut sums = BTreeMap::<&str, CallerRow>::new();
+    for one in sample.polled.iter().flat_map(|node| &node.busiest_callers) {
+        let new = || CallerRow { caller: one.caller.clone(), ..CallerRow::default() };
+        let sum = sums.entry(&one.caller).or_insert_with(new);
+        sum.calls_per_second += one.calls_per_second;
+        sum.turned_away_per_second += one.turned_away_per_second;
+    }
+    let mut rows = Vec::from_iter(sums.into_values());
+    rows.sort_by(|a, b| b.calls_per_second.total_cmp(&a.calls_per_second));
+    rows
 }
 
 impl View {
@@ -92,7 +117,7 @@ impl View {
         let elapsed = (after.at - before.at).max(0.001);
         let furthest =
             after.polled.iter().filter_map(|polled| polled.status.as_ref()).map(|s| s.applied_index).max();
-        let mut view = Self::default();
+        let mut view = Self { callers: busiest_callers(after), ..Self::default() };
         for (index, endpoint) in endpoints.iter().enumerate() {
             let (Some(now), then) = (after.polled.get(index), before.polled.get(index)) else { continue };
             let mut row =

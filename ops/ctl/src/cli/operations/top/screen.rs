@@ -12,6 +12,7 @@ use ratatui::{
 /// The maximum number of alarms displayed. Further alarms are only counted.
 const ALARMS_SHOWN: usize = 8;
 const SLOW_CALLS_SHOWN: usize = 3;
+const CALLERS_SHOWN: usize = 5;
 
 /// The total number of columns. The first `ACTIVITY_COLUMNS` describe a node's activity, and the rest its resources.
 const COLUMNS: usize = 17;
@@ -128,8 +129,16 @@ fn alarms(view: &View) -> Vec<Line<'static>> {
     if view.alarms.len() > ALARMS_SHOWN {
         lines.push(Line::from(format!("and {} more", view.alarms.len() - ALARMS_SHOWN)));
     }
-    lines.extend(slow_calls(view).map(Line::from));
+    lines.extend(callers(view).chain(slow_calls(view)).map(Line::from));
     lines
+}
+
+/// Formats the busiest callers.
+pub fn callers(view: &View) -> impl Iterator<Item = String> {
+    view.callers.iter().take(CALLERS_SHOWN).map(|row| {
+        let (calls, turned_away) = (row.calls_per_second, row.turned_away_per_second);
+        format!("caller {}  {calls:.0} calls/s  {turned_away:.0} turned away/s", row.caller)
+    })
 }
 
 /// Formats each node's newest slow calls.
