@@ -69,6 +69,7 @@ fn calls(descriptors: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
     const PATH: &'static str = {path:?};
     const EFFECT: Effect = Effect::{effect};
     const SMALL_RESPONSE: bool = {small};
+    const LIST_RESPONSE: bool = {list};
     fn request_meta(&mut self) -> Option<&mut RequestMeta> {{
         {meta}
     }}
@@ -79,6 +80,7 @@ fn calls(descriptors: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
 }}",
                 request = request.name(),
                 small = !has_large(&messages, response, &mut Vec::new()),
+                list = response.field.iter().any(|field| field.label() == Label::Repeated),
                 response = response.name(),
             )?;
             paging(request, response, &mut calls)?;

@@ -30,6 +30,8 @@ pub trait Call: prost::Message + Clone + 'static {
     const EFFECT: Effect;
     /// True if the response holds no file, message body or printed sheet.
     const SMALL_RESPONSE: bool = false;
+    /// True if the response has a repeated field of its own, as a page of a list and a report do.
+    const LIST_RESPONSE: bool = true;
     /// Returns the request's [`RequestMeta`] so that the request id can be filled in, or `None` for reads.
     fn request_meta(&mut self) -> Option<&mut RequestMeta>;
     fn hints(response: &Self::Response) -> Hints;
@@ -82,6 +84,7 @@ mod tests {
             v1::PullMessagesRequest::SMALL_RESPONSE,
         ];
         assert_eq!(small, [true, true, false, false]);
+        assert_eq!([v1::GetCaseRequest::LIST_RESPONSE, v1::ListCasesRequest::LIST_RESPONSE], [false, true]);
     }
 
     #[test]

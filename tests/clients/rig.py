@@ -200,15 +200,21 @@ class Rig(ExitStack):
         self.callback(listener.shutdown, socket.SHUT_RDWR)
         return link
 
-    def mock(self, **methods):
-        """Starts a node whose methods are generators of `(request, context)`, and returns its address."""
+    def mock(self, headers=lambda _: {"okno-served-by": "1"}, **methods):
+        """Starts a node whose methods are generators of `(request, context)`, and returns its address.
+
+        `headers` gets the context before the response begins. The node also answers the health check.
+        """
 
         class Methods(grpc.GenericRpcHandler):
             def service(self, details):
                 name = details.method.rpartition("/")[2]
 
                 def handle(request, context):
-                    context.send_initial_metadata([("okno-served-by", "1")])
+                    context.send_initial_metadata(list(headers(context).items()))
+                    if name == "Check":
+                        yield b""
+                        return
                     for response in methods[name](getattr(v1, f"{name}Request").FromString(request), context):
                         yield response.SerializeToString()
 

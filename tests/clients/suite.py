@@ -271,6 +271,46 @@ def a_lost_response_is_fetched_from_another_node(rig):
 
 
 @both
+def a_call_leaves_a_frozen_leader_as_soon_as_another_node_names_a_successor(rig):
+    is_frozen, attempts = threading.Event(), []
+
+    def former(context):
+        if is_frozen.is_set():
+            stay_silent(context)
+        return {"okno-served-by": "1", "okno-leader": "1"}
+
+    def take(request, _):
+        attempts.append((request.meta.request_id, request.meta.attempt))
+        yield v1.TakeTicketResponse()
+
+    successor = rig.mock(lambda _: {"okno-served-by": "2", "okno-leader": "2"}, TakeTicket=take)
+    client = rig.client(rig.mock(former, TakeTicket=take), successor)
+    client.call(ticket())
+    is_frozen.set()
+    began = time.monotonic()
+    client.call(ticket())
+    # An attempt would time out after 3 s in Rust, and after 5 s in Python.
+    assert time.monotonic() - began < 2.8
+    assert [attempt for _, attempt in attempts if attempt > 1] == [2]
+
+
+@python_only
+def a_client_whose_calls_are_turned_away_holds_most_of_them_back(rig):
+    arrived = []
+
+    def refuse(_, context):
+        arrived.append(time.monotonic())
+        abort(context, StatusCode.RESOURCE_EXHAUSTED, "OVERLOADED")
+        yield
+
+    client = rig.enter_context(okno.Client.from_context(rig.context([rig.mock(TakeTicket=refuse)], deadline="3s")))
+    errors = list(ThreadPoolExecutor(20).map(lambda _: raised(okno.NotApplied, client.call, ticket()), range(20)))
+    assert {error.reason for error in errors} == {"OVERLOADED"}
+    # Each thread tries five times a second, which would make 300 attempts.
+    assert 20 <= len(arrived) < 100, len(arrived)
+
+
+@both
 def a_foreign_case_or_file_is_refused_like_a_missing_one(rig):
     client, clerk = rig.client(), rig.direct(CLERK)
     file = clerk.upload("a.xml", document(100), OFFICE).id

@@ -5,8 +5,8 @@
 const $ = (selector, within = document) => within.querySelector(selector);
 const quiet = { 'okno-quiet': '1' };
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
-/** A node that is not serving returns 503, and a proxy returns 502 or 504 for one that is down. */
-const unavailable = (answer) => [502, 503, 504].includes(answer.status);
+/** A node that is not serving returns 503, an overloaded one 429, and a proxy 502 or 504 for one that is down. */
+const unavailable = (answer) => [502, 503, 504].includes(answer.status) || (answer.status === 429 && answer.headers.get('retry-after') === '1');
 const isShown = (one) => one.getClientRects().length > 0 && !one.closest('details:not([open]) > :not(summary)');
 
 // ---- Navigation that preserves the open connection ----

@@ -2,7 +2,8 @@
 //
 // Every request goes to the page's own node first. It goes to another node as well only if the first one fails, or answers
 // neither the request nor a liveness probe. A node that is merely slow is waited for, because copies of a slow request would
-// multiply the load. Copies are safe for writes too: each has a request id, and the cluster applies it once.
+// multiply the load. A silent node is left sooner if another one says that the leader has just changed: it is then probably the
+// frozen leader. Copies are safe for writes too: each has a request id, and the cluster applies it once.
 'use strict';
 
 const nodes = [/* addresses */];
@@ -12,6 +13,10 @@ const SLOW = 700;
 const SLOW_FOR_UPLOADS = 30000;
 /** How long the probe of that node is unanswered before the other nodes are probed. */
 const HEAD_START = 500;
+/** How long a request is unanswered before the other nodes are asked whether the leader has changed. */
+const SUSPICIOUS = 300;
+/** That question is asked only if the request's own node has not answered a probe within this time. */
+const OWN_PROBE_FIRST = 100;
 const PROBE_TIMEOUT = 3000;
 /** How long a failed node is tried last. */
 const AVOID = 10000;
@@ -33,15 +38,18 @@ self.addEventListener('fetch', (event) => {
 
 const well = (node) => !(Date.now() - (failed.get(node) ?? 0) < AVOID);
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
+/** The result of a search that has found nothing. Only a response can then end the round. */
+const never = () => new Promise(() => {});
 
-/** Resolves with the node if it is alive and reaches the cluster, and rejects otherwise. */
+/** Resolves if the node is alive and reaches the cluster, and rejects otherwise. */
 function probe(node) {
   if (!probes.has(node)) {
     const limit = new AbortController();
     setTimeout(() => limit.abort(), PROBE_TIMEOUT);
     // Requests without cookies have their own connections, so the probe does not queue behind slow requests.
     const asked = fetch(`${node}/alive`, { credentials: 'omit', signal: limit.signal });
-    probes.set(node, asked.then(({ ok }) => (ok ? node : Promise.reject(new Error(node)))).finally(() => probes.delete(node)));
+    const read = ({ ok, headers }) => (ok ? { node, hasNewLeader: headers.has('okno-new-leader') } : Promise.reject(new Error(node)));
+    probes.set(node, asked.then(read).finally(() => probes.delete(node)));
   }
   return probes.get(node);
 }
@@ -53,12 +61,22 @@ async function findSpare(working, spare, patience, round) {
     let heard = false;
     const own = Promise.any(working.map(probe)).then(() => { heard = true; });
     const other = pause(HEAD_START).then(() => (heard || round.over ? own : Promise.any(spare.map(probe))));
-    const node = await Promise.any([own, other]).catch(() => {});
-    if (node) return { spare: node };
+    const found = await Promise.any([own, other]).catch(() => {});
+    if (found) return { spare: found.node };
     if (heard) await pause(SLOW);
   }
-  // Only a response can end this round.
-  return new Promise(() => {});
+  return never();
+}
+
+/** Returns a spare node that reports a new leader while none of the working ones answers a probe. */
+async function findSuccessor(working, spare, round) {
+  await pause(SUSPICIOUS - OWN_PROBE_FIRST);
+  if (!spare.length || round.over) return never();
+  let heard = false;
+  Promise.any(working.map(probe)).then(() => { heard = true; }, () => {});
+  await pause(OWN_PROBE_FIRST);
+  const found = heard || round.over ? undefined : await Promise.any(spare.map(probe)).catch(() => {});
+  return found?.hasNewLeader && !heard ? { spare: found.node } : never();
 }
 
 async function answer(request, path) {
@@ -77,7 +95,9 @@ async function answer(request, path) {
   send(order[0]);
   for (;;) {
     const round = { over: false };
-    const { spare, node, response, error } = await Promise.race([...running.values(), findSpare([...running.keys()], untried(), patience, round)]);
+    const working = [...running.keys()];
+    const searches = [findSpare(working, untried(), patience, round), patience === SLOW ? findSuccessor(working, untried(), round) : never()];
+    const { spare, node, response, error } = await Promise.race([...running.values(), ...searches]);
     round.over = true;
     if (spare) {
       send(spare);

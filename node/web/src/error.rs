@@ -114,6 +114,13 @@ impl PageError {
         }
     }
 
+    /// Returns the status that the browser gets. After a 503, the service worker tries the other nodes, which would only
+    /// multiply an overload.
+    pub fn response_status(&self) -> StatusCode {
+        let is_overload = self.status == StatusCode::SERVICE_UNAVAILABLE && self.is(reason::OVERLOADED);
+        if is_overload { StatusCode::TOO_MANY_REQUESTS } else { self.status }
+    }
+
     pub fn is(&self, reason: &str) -> bool {
         self.reason == reason
     }
@@ -171,7 +178,7 @@ impl PageError {
 impl IntoResponse for PageError {
     fn into_response(self) -> Response {
         let page = page::bare(self.l, self.title(), self.content("/", false));
-        (self.status, Extension(self), page).into_response()
+        (self.response_status(), Extension(self), page).into_response()
     }
 }
 
@@ -246,6 +253,17 @@ pub async fn add_way_out(State(app): State<Arc<App>>, request: Request, next: Ne
 mod tests {
     use super::*;
     use tonic::Status;
+
+    #[test]
+    fn overload_is_answered_with_429_so_that_no_other_node_is_tried() {
+        let unavailable =
+            PageError::of(Language::default(), &okno_client::read_error(&Status::unavailable("")));
+        let overloaded = PageError { reason: reason::OVERLOADED.to_owned(), ..unavailable.clone() };
+        assert_eq!(
+            [unavailable, overloaded].map(|error| error.into_response().status().as_u16()),
+            [503, 429]
+        );
+    }
 
     #[test]
     fn a_failed_section_says_so_and_a_refused_one_is_left_out() {

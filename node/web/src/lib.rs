@@ -28,6 +28,7 @@
 //!   action only once.
 //! - Pages work without JavaScript. With it, they fail over to another node when theirs dies.
 
+mod alive;
 mod assets;
 mod brand;
 mod browsers;

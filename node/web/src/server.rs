@@ -5,7 +5,7 @@
 //! requests → the warning for outdated browsers → the region's look → the screen.
 
 use crate::{
-    assets, browsers,
+    alive, assets, browsers,
     hall::Halls,
     listener::{Limits, Listening, listen},
     live,
@@ -15,7 +15,6 @@ use crate::{
     screens,
     site::{self, Site},
     tls::TlsFiles,
-    visit::Visit,
 };
 use axum::{
     Router,
@@ -25,7 +24,7 @@ use axum::{
     response::Response,
 };
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
-use okno_client::{Client, v1};
+use okno_client::Client;
 use std::{
     io,
     net::{IpAddr, SocketAddr},
@@ -46,8 +45,6 @@ const FORM_BYTES_MAX: usize = 256 * 1024;
 /// header.
 pub const SCRIPT_HEADER: HeaderName = HeaderName::from_static("okno-quiet");
 pub const LOCATION: HeaderName = HeaderName::from_static("okno-location");
-/// How long the liveness probe waits for the cluster.
-const ALIVE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The configuration of the web server.
 #[derive(Debug, Clone, Default)]
@@ -107,6 +104,7 @@ pub struct App {
     pub services: crate::screens::names::ServiceCache,
     pub directory: crate::screens::directory::DirectoryCache,
     pub demand: crate::service_search::Demand,
+    pub leader: alive::KnownLeader,
     /// The precomputed `Content-Security-Policy` header.
     policy: HeaderValue,
 }
@@ -132,6 +130,7 @@ pub async fn serve(
         services: Default::default(),
         directory: Default::default(),
         demand: Default::default(),
+        leader: Default::default(),
         policy,
     });
     let (stopping, stopped) = tokio::sync::watch::channel(false);
@@ -161,6 +160,8 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
             header::X_CONTENT_TYPE_OPTIONS,
             header::REFERRER_POLICY,
             header::REFRESH,
+            header::RETRY_AFTER,
+            alive::NEW_LEADER,
         ])
         .max_age(Duration::from_secs(3_600));
     let (pages, live_routes) = match app.settings.public {
@@ -174,7 +175,7 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
                 .layer(middleware::from_fn_with_state(app.clone(), screens::office::offline_fallback)),
         )
         .merge(live_routes)
-        .route("/alive", get(alive))
+        .route("/alive", get(alive::serve))
         .route(look::STYLE, get(look::style))
         .route("/assets/{name}", get(assets::serve))
         .route("/worker.js", get(assets::worker))
@@ -197,18 +198,6 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
         .layer(CompressionLayer::new())
         .layer(middleware::from_fn_with_state(app.clone(), site::identify))
         .with_state(app)
-}
-
-/// Responds with 204 if this server can serve requests, which for a node includes reaching a quorum. The
-/// service worker uses it to tell a slow request from a lost node, and a load balancer to pass by a fenced site.
-async fn alive(visit: Visit) -> StatusCode {
-    // This is the cheapest linearizable read that needs no session.
-    let read = tokio::time::timeout(ALIVE_TIMEOUT, visit.call(v1::ListRegistersRequest::default()));
-    if visit.app.settings.office.is_some() || matches!(read.await, Ok(Ok(_))) {
-        StatusCode::NO_CONTENT
-    } else {
-        StatusCode::SERVICE_UNAVAILABLE
-    }
 }
 
 /// Builds the content security policy. Pages may run and load only our own assets and cannot be framed, but
@@ -237,6 +226,11 @@ async fn headers(State(app): State<Arc<App>>, request: Request, next: Next) -> R
         *response.status_mut() = StatusCode::OK;
         *response.body_mut() = Body::empty();
         response.headers_mut().insert(LOCATION, place);
+    }
+    app.leader.update(&app.client);
+    if response.status() == StatusCode::TOO_MANY_REQUESTS {
+        // The script repeats a request that is asked to wait a second, and no other.
+        response.headers_mut().entry(header::RETRY_AFTER).or_insert(HeaderValue::from_static("1"));
     }
     let headers = response.headers_mut();
     headers.entry(header::CONTENT_SECURITY_POLICY).or_insert_with(|| app.policy.clone());

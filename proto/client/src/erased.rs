@@ -19,6 +19,7 @@ use tonic::{
 pub struct Method {
     pub path: &'static str,
     pub effect: Effect,
+    /// True if the response is small enough to share a stream with others.
     pub small_response: bool,
 }
 

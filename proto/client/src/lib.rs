@@ -20,6 +20,7 @@ mod context;
 pub mod erased;
 mod error;
 mod files;
+mod hold_back;
 pub mod letters;
 #[doc(hidden)]
 pub mod money;
@@ -33,6 +34,7 @@ pub mod retry;
 #[cfg(feature = "search")]
 pub mod search;
 pub mod state;
+mod successor;
 pub mod tickets;
 #[doc(hidden)]
 pub mod trial_calendars;

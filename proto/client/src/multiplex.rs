@@ -1,7 +1,7 @@
-//! Carries concurrent commands to one endpoint on a single stream (`okno.multiplex.v1`).
+//! Carries concurrent small calls to one endpoint on a single stream (`okno.multiplex.v1`).
 //!
-//! The stream is only an optimisation. It is opened in the background once commands overlap and the node has offered
-//! it, and a command that finds no open stream, or a full one, is sent as a unary call.
+//! The stream is only an optimisation. It is opened in the background once calls overlap and the node has offered
+//! it, and a call that finds no open stream, or a full one, is sent as a unary call.
 
 use crate::{Answer, Call, Client, client::transfer_time};
 use futures::Stream;
@@ -28,12 +28,12 @@ use tonic::{
 };
 use tonic_prost::ProstCodec;
 
-/// The number of overlapping unary commands at which the stream is opened. Fewer gain nothing from it.
+/// The number of overlapping unary calls at which the stream is opened. Fewer gain nothing from it.
 const OVERLAP_MIN: usize = 4;
 /// The maximum number of calls that wait to be written to the stream.
 const UNSENT_MAX: usize = 1_024;
 const OPEN_TIMEOUT: Duration = Duration::from_secs(3);
-/// The time for which commands stay unary after a stream has failed.
+/// The time for which calls stay unary after a stream has failed.
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(5);
 
 /// Yields the items of a queue. After waiting for one, it lets the other ready tasks run first, so that their items
@@ -67,7 +67,7 @@ pub(crate) struct Multiplexer {
     state: Mutex<State>,
     /// True if the endpoint's latest unary response offered the stream.
     offered: AtomicBool,
-    unary_commands: AtomicUsize,
+    unary_calls: AtomicUsize,
     next_id: AtomicU64,
 }
 
@@ -76,7 +76,7 @@ impl Default for Multiplexer {
         Self {
             state: Mutex::new(State::Closed { until: Instant::now() }),
             offered: AtomicBool::new(false),
-            unary_commands: AtomicUsize::new(0),
+            unary_calls: AtomicUsize::new(0),
             next_id: AtomicU64::new(1),
         }
     }
@@ -107,9 +107,9 @@ impl Multiplexer {
         Some(SentCall { id, response, waiters: Arc::clone(waiters) })
     }
 
-    /// Counts a unary command until the result is dropped, and starts to open the stream if enough of them overlap.
-    pub fn count_unary(self: &Arc<Self>, grpc: impl FnOnce() -> Grpc<Channel>) -> UnaryCommand<'_> {
-        if self.unary_commands.fetch_add(1, Relaxed) + 1 >= OVERLAP_MIN && self.is_offered() {
+    /// Counts a unary call until the result is dropped, and starts to open the stream if enough of them overlap.
+    pub fn count_unary(self: &Arc<Self>, grpc: impl FnOnce() -> Grpc<Channel>) -> UnaryCall<'_> {
+        if self.unary_calls.fetch_add(1, Relaxed) + 1 >= OVERLAP_MIN && self.is_offered() {
             let mut state = lock(&self.state);
             if matches!(*state, State::Closed { until } if until <= Instant::now()) {
                 *state = State::Opening;
@@ -117,15 +117,15 @@ impl Multiplexer {
                 tokio::spawn(Reader { owner: Arc::downgrade(self), waiters: Arc::default() }.run(grpc()));
             }
         }
-        UnaryCommand(self)
+        UnaryCall(self)
     }
 }
 
-pub(crate) struct UnaryCommand<'a>(&'a Multiplexer);
+pub(crate) struct UnaryCall<'a>(&'a Multiplexer);
 
-impl Drop for UnaryCommand<'_> {
+impl Drop for UnaryCall<'_> {
     fn drop(&mut self) {
-        self.0.unary_commands.fetch_sub(1, Relaxed);
+        self.0.unary_calls.fetch_sub(1, Relaxed);
     }
 }
 

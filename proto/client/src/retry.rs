@@ -329,13 +329,16 @@ impl Course {
         let unavailable = reading.unreachable || reading.closed;
         // A failure that no node has worded is a broken connection or a timeout.
         let is_broken = unavailable || !reading.authentic;
-        if std::mem::take(&mut self.detour) && reading.class != Class::Refused {
+        // A refusal or an overload would be the same through any other node.
+        let is_of_cluster =
+            reading.class == Class::Refused || reading.problem.code == Code::ResourceExhausted;
+        if std::mem::take(&mut self.detour) && !is_of_cluster {
             endpoints.follow_from.store(micros(now + FOLLOW_COOLDOWN), Relaxed);
         }
         if is_broken {
             endpoints.mark_down(index, now);
-        } else if reading.class != Class::Refused && reading.problem.code != Code::ResourceExhausted {
-            // This node may be cut off from the leader, so try another. Overload affects the whole cluster.
+        } else if !is_of_cluster {
+            // This node may be cut off from the leader, so try another.
             endpoints.leave(index);
         }
         self.away_in_a_row = if unavailable { self.away_in_a_row + 1 } else { 0 };

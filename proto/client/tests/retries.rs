@@ -80,6 +80,19 @@ async fn a_call_never_applied_ends_as_not_applied() {
 }
 
 #[tokio::test]
+async fn a_client_whose_calls_are_turned_away_holds_most_of_them_back() {
+    let pki = Pki::new();
+    let script = (0..500).map(|_| Step::Fail(status(Code::ResourceExhausted, "OVERLOADED"))).collect();
+    let node = Node::start(&pki, 1, 1, script).await;
+    let (client, once) =
+        (client(&pki, &[&node.address]), CallOptions { once: true, ..CallOptions::default() });
+    for _ in 0..200 {
+        assert_class(client.call_with(write(), once).await, Class::NotApplied, "OVERLOADED");
+    }
+    assert!((10..100).contains(&node.seen().len()), "{} calls were sent", node.seen().len());
+}
+
+#[tokio::test]
 async fn once_unknown_a_later_not_applied_stays_unknown() {
     let pki = Pki::new();
     let mut script = vec![Step::Fail(status(Code::Aborted, "OUTCOME_UNKNOWN"))];

@@ -16,6 +16,7 @@ from okno import v1
 from okno._calls import METHODS  # type: ignore[import]
 from okno._context import cluster_of, pem
 from okno._earlier import Earlier
+from okno._hold_back import HoldBack
 from okno.outcomes import (
     UNREACHABLE,
     Error,
@@ -31,6 +32,11 @@ SLOWEST_BYTES_PER_SECOND = 16_000
 BULK_BYTES = 32 * 1024
 # For this time, the last working certificate replaces a renewed one that has failed to connect.
 FALLBACK_SECONDS = 5
+# A call to the leader that is unanswered for this long asks the other nodes who leads. The followers wait as long for it.
+ASK_AFTER_SECONDS = 0.2
+# The pauses between such questions: short for as long as an election can take, and long afterwards.
+QUESTION_PAUSES = (0.04,) * 25 + (0.5,)
+HEALTH_CHECK = "/grpc.health.v1.Health/Check"
 CLOSED = ("the client is closed", "CLIENT_CLOSED")
 MISTRUST = re.compile("certificate", re.IGNORECASE)
 
@@ -83,6 +89,13 @@ class Transport:
         self._failed: list[bytes] = []
         self._calls: WeakSet[Any] = WeakSet()
         self._lock = threading.RLock()
+        self.hold_back = HoldBack()
+        # The id of the node at each endpoint and that of the leader, as responses have named them.
+        self._ids: dict[int, str] = {}
+        self._leader = ""
+        self._asking = threading.Lock()
+        # Nodes up to 0.4.0 deny the health check to some kinds of caller, and record each denial.
+        self._may_ask = len(self.endpoints) > 1
 
     def close(self) -> None:
         with self._lock:
@@ -134,6 +147,27 @@ class Transport:
                 self._failed = files
                 self._fallback_until = time.monotonic() + FALLBACK_SECONDS
 
+    def learn(self, node: int, headers: dict[str, str]) -> None:
+        self._ids[node] = headers.get("okno-served-by", "")
+        self._leader = headers.get("okno-leader", self._leader)
+
+    def is_leader(self, node: int) -> bool:
+        return bool(self._leader) and self._ids.get(node) == self._leader
+
+    def is_replaced(self, node: int, asked: int) -> bool:
+        """Asks the next of the other nodes whether the leader at `node` has a successor. One call asks for all."""
+        if self._may_ask and self.is_leader(node) and self._asking.acquire(blocking=False):
+            other = (node + 1 + asked % (len(self.endpoints) - 1)) % len(self.endpoints)
+            try:
+                check = self.start(other, HEALTH_CHECK, b"", 1, is_bulk=False)
+                check.begin(1)
+                check.read()
+            except Error as failure:
+                self._may_ask = not isinstance(failure, Refused)
+            finally:
+                self._asking.release()
+        return not self.is_leader(node)
+
     def _connect(self, node: int, files: list[bytes], is_bulk: bool) -> Any:
         ca, cert, key = files
         # gRPC hides the node's certificate. This check is as strict, because a node refuses callers of other clusters.
@@ -168,12 +202,16 @@ class Call:
     def cancel(self) -> None:
         self._call.cancel()
 
-    def begin(self, seconds: float) -> None:
-        """Waits for the response's headers. If the call has failed, there are none, and `read` raises the error."""
-        with self._within(seconds):
+    def begin(self, seconds: float, may_move: bool = False) -> None:
+        """Waits for the response's headers. If the call has failed, there are none, and `read` raises the error.
+
+        A call that may move is given up early if its node was the leader and has been replaced, as a frozen one is.
+        """
+        with self._within(seconds, may_move and self._transport.is_leader(self._key[0])):
             self.headers = dict(self._call.initial_metadata() or ())
         if self.headers:
             self._transport.note(self._key, self._files, None)
+            self._transport.learn(self._key[0], self.headers)
         if replaced := self.headers.get("okno-replaces"):
             self._transport.metadata["okno-replaces"] = replaced
 
@@ -189,27 +227,33 @@ class Call:
         self._transport.note(self._key, self._files, failure)
         raise failure
 
-    def response(self, request: Any) -> Any:
+    def response(self, request: Any, may_move: bool = False) -> Any:
         """Returns the response to a unary request."""
-        self.begin(self._transport.seconds_for(request))
+        self.begin(self._transport.seconds_for(request), may_move and not self._key[1])
         message = self.read()
         if message is None or self.read() is not None:
             raise OutcomeUnknown("the call did not return one response")
         return METHODS[type(request)][1].FromString(message)
 
     @contextmanager
-    def _within(self, seconds: float) -> Iterator[None]:
-        def expire() -> None:
-            self._is_late = True
-            self.cancel()
+    def _within(self, seconds: float, watches_leader: bool = False) -> Iterator[None]:
+        ended, until = threading.Event(), time.monotonic() + seconds
 
-        timer = threading.Timer(seconds, expire)
-        timer.daemon = True
-        timer.start()
+        def expire() -> None:
+            pause, asked = ASK_AFTER_SECONDS if watches_leader else seconds, 0
+            while not ended.wait(min(pause, until - time.monotonic())):
+                is_over = time.monotonic() >= until or (watches_leader and self._transport.is_replaced(self._key[0], asked))
+                if is_over and not ended.is_set():
+                    self._is_late = True
+                    self.cancel()
+                    return
+                pause, asked = QUESTION_PAUSES[min(asked, len(QUESTION_PAUSES) - 1)], asked + 1
+
+        threading.Thread(target=expire, daemon=True).start()
         try:
             yield
         finally:
-            timer.cancel()
+            ended.set()
 
 
 class Retries:

@@ -12,6 +12,7 @@ from okno import v1
 from okno._calls import METHODS, Calls  # type: ignore[import]
 from okno._context import FileBytes, seconds
 from okno._earlier import Earlier
+from okno._hold_back import HELD_BACK, OVERLOADED
 from okno._ids import marked, request_id
 from okno._streams import Stream
 from okno._transport import Closed, ClosedOnRetry, Retries, Timeouts, Transport, copy
@@ -181,17 +182,28 @@ class Client(Calls):
         """Sends a request to node after node."""
         # Under the short deadline, a node says in time why it cannot answer. A large response needs the long one.
         retries, is_long = Retries(self._transport), not is_write
+        hold_back, is_repeat = self._transport.hold_back, False
         while True:
             node = self._transport.node
+            if not hold_back.lets_through(is_repeat, time.monotonic()) and not self._transport.is_closed:
+                retries.failed(None, NotApplied(*HELD_BACK))
+                is_repeat = True
+                continue
             call = self._transport.send(node, request, is_long)
             try:
-                return call.response(request)
+                response = call.response(request, may_move=True)
             except Error as failure:
+                if failure.reason == OVERLOADED or isinstance(failure, Refused):
+                    hold_back.answered(is_repeat, failure.reason == OVERLOADED, time.monotonic())
                 if isinstance(failure, OutcomeUnknown):
                     is_long = bool(call.headers)
                     if is_write:
                         request.meta.attempt += 1
                 retries.failed(node, failure)
+                is_repeat = True
+            else:
+                hold_back.answered(is_repeat, False, time.monotonic())
+                return response
 
 
 def _pause() -> None:

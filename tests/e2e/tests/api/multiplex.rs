@@ -159,6 +159,14 @@ async fn the_library_multiplexes_concurrent_commands_and_loses_none_with_the_lea
         assert_eq!(carried(&cluster, node).await, 0.0, "commands that do not overlap stay unary");
     }
 
+    let reader = cluster.desk_at(1, "operator", &people::writer(0));
+    let case = reader.call(desk::open(people::BUSY_OFFICE, 0)).await.unwrap().case_id;
+    eventually("small reads that overlap go on a stream too", PATIENCE, async || {
+        futures::future::try_join_all((0..8).map(|_| reader.case(&case))).await.unwrap();
+        Some(carried(&cluster, 1).await).filter(|calls| *calls > 0.0).ok_or("none")
+    })
+    .await;
+
     let load = Load::start_with((0..16).map(|_| Desk { client: officer.client.clone() }).collect());
     let leader = wait_carried(&mut cluster).await;
     let refusals = futures::stream::iter(0..32).map(async |_| officer.add("no case", "1").await.unwrap_err());

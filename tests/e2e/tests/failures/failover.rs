@@ -58,6 +58,32 @@ async fn a_killed_leader_is_replaced_in_one_term_and_before_the_election_timeout
 }
 
 #[tokio::test]
+async fn a_frozen_leader_is_replaced_and_left_by_its_callers_before_any_timeout() {
+    const TIMEOUT: Duration = Duration::from_secs(8);
+    let mut cluster = Cluster::prepare(3);
+    cluster.set("raft", "election_min", format!("{}s", TIMEOUT.as_secs()));
+    cluster.set("raft", "election_max", "9s");
+    cluster.set("raft", "silence_min", "1s");
+    cluster.start_all();
+    cluster.wait_ready().await;
+    cluster.fill().await;
+    let (leader, term) = cluster.wait_ready().await;
+    let mut settings = cluster.officer().client.settings().clone();
+    (settings.attempt_timeout, settings.route) = (TIMEOUT, okno_client::Route::Leader);
+    let officer = desk::Desk { client: okno_client::Client::new(settings).expect("the same settings") };
+    officer.client.find_leader().await.expect("one leads");
+    let case = officer.open(1).await.expect("opened");
+
+    let frozen = Instant::now();
+    cluster.pause(leader);
+    let added = officer.answer(desk::document(&case, "afterwards")).await.expect("added");
+    assert!(frozen.elapsed() < TIMEOUT - Duration::from_secs(1), "{:?}", frozen.elapsed());
+    assert_eq!((added.attempts, added.response.document_number), (2, 1));
+    cluster.resume(leader);
+    assert_eq!(cluster.wait_ready().await.1, term + 1);
+}
+
+#[tokio::test]
 async fn all_nodes_are_killed_at_once_and_restarted() {
     let mut cluster = Cluster::start(3).await;
     let load = Load::start(&cluster, 8);

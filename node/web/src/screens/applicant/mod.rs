@@ -103,7 +103,7 @@ impl ReceiptPage {
     pub fn or_again(&self, number: &str, code: &str, next: PageResult<Markup>) -> PageResult {
         match next {
             Err(error) if error.status == StatusCode::UNPROCESSABLE_ENTITY => {
-                Ok((error.status, self.render(number, code, Some(&error))).into_response())
+                Ok((error.response_status(), self.render(number, code, Some(&error))).into_response())
             }
             next => next.map(IntoResponse::into_response),
         }

@@ -23,7 +23,7 @@ pub fn offer(l: Language, asked: &ReceiptForm) -> Markup {
 /// Renders the form for the code, or the first form again after `refusal`. Other errors get their own page.
 fn page(l: Language, asked: &ReceiptForm, refusal: Option<PageError>) -> PageResult {
     let refusal = refusal.map(explain_lockout);
-    let status = refusal.as_ref().map_or(StatusCode::OK, |error| error.status);
+    let status = refusal.as_ref().map_or(StatusCode::OK, PageError::response_status);
     let refusal = match refusal {
         Some(error) if status != StatusCode::UNPROCESSABLE_ENTITY => return Err(error),
         refusal => refusal,
