@@ -197,9 +197,9 @@ impl<N: Node> BackupTasks<N> {
         let seen = state.unarchived.seen;
         state.unarchived.note_held(held.unwrap_or(seen));
         let own = task.writer.as_ref().and_then(Archiver::end);
-        let retained = archived.max(own).or(backup).or(state.continues).or(state.backups_began_at);
+        let retained = archived.max(own).or(backup).or(state.continues).unwrap_or(state.started_at);
         drop(state);
-        self.node.retain_log(retained.unwrap_or(u64::MAX));
+        self.node.retain_log(retained);
         Ok(held)
     }
 }

@@ -177,8 +177,8 @@ struct State {
     /// A description of the archive's gap, if it has one. Archiving resumes only after a new backup.
     gap: Option<String>,
     archived: u64,
-    /// The applied index when this node began to take backups. Until there is one, the log after it is retained.
-    backups_began_at: Option<u64>,
+    /// The applied index when this node started. Until there is a backup, the log after it is retained.
+    started_at: u64,
     /// For a restored cluster, the last entry of its predecessor.
     continues: Option<u64>,
     unarchived: archiving::Unarchived,
@@ -238,8 +238,13 @@ impl<N: Node> BackupTasks<N> {
         }
         // The survey names a record that cannot be read.
         let continues = Lineage::open(&node.data(), node.cluster()).unwrap_or_default().map(|own| own.after);
-        let state =
-            State { continues, unarchived: archiving::Unarchived::after(node.applied()), ..State::default() };
+        let started_at = node.applied();
+        let state = State {
+            continues,
+            started_at,
+            unarchived: archiving::Unarchived::after(started_at),
+            ..State::default()
+        };
         Ok(Arc::new(Self {
             node,
             place,

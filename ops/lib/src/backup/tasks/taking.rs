@@ -34,7 +34,6 @@ impl<N: Node> BackupTasks<N> {
     /// Takes backups whenever they are due, until stopped.
     pub fn run_backups(&self) {
         throttle::lower_priority();
-        self.state().backups_began_at = Some(self.node.applied());
         let mut had_leader = false;
         while self.pause(Task::Backups, CHECK_INTERVAL.min(self.settings.every / 4)) {
             // A new cluster raises its level right after its first election. A backup from before that would need a second one.

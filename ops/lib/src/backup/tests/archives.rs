@@ -145,6 +145,15 @@ fn entries_cut_before_they_were_archived_are_a_gap_until_the_next_backup() {
 }
 
 #[test]
+fn a_node_keeps_its_log_for_the_first_backup_even_if_the_archive_has_its_turn_first() {
+    let host = super::host::Lone::new(Fixture::new(false));
+    let (tasks, started_at) = (host.member(2).start(host.settings()), host.fixture().node.applied());
+    host.fixture().node.grow(100);
+    tasks.archive_turn(&mut Default::default(), &NoObserver);
+    assert_eq!(host.told().retained, started_at);
+}
+
+#[test]
 fn a_node_that_starts_keeps_its_log_until_it_knows_where_the_archive_ends() {
     let host = super::host::Lone::new(Fixture::new(false));
     let backup = host.fixture().take();
