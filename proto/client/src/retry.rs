@@ -484,6 +484,19 @@ mod tests {
     }
 
     #[test]
+    fn a_broken_connection_does_not_count_as_a_node_that_mistrusts_the_certificate() {
+        let (endpoints, mut course) = (Endpoints::new(2, 0, Route::Spread), course(ms(10_000)));
+        let broken = reading(Code::Unavailable, "GRPC_UNAVAILABLE", ms(0), Said::Between);
+        let mistrust =
+            || Reading { mistrust: true, ..reading(Code::Unavailable, "UNREACHABLE", ms(0), Said::Unsent) };
+        let is_over = [broken, mistrust(), mistrust()].map(|failure| {
+            course.begin(&endpoints, ms(0)).expect("there is time");
+            course.failed(failure, &endpoints, ms(0)) == Next::Over
+        });
+        assert_eq!(is_over, [false, false, true]);
+    }
+
+    #[test]
     fn an_endpoint_that_failed_is_passed_over_for_a_second() {
         let endpoints = Endpoints::new(3, 4, Route::Spread);
         let mut course = course(ms(10_000));

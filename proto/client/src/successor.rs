@@ -14,8 +14,11 @@ use std::{
     sync::atomic::{AtomicBool, Ordering::Relaxed},
     time::Duration,
 };
-use tokio::{sync::Mutex, time::sleep};
-use tonic::Code;
+use tokio::{
+    sync::Mutex,
+    time::{sleep, timeout},
+};
+use tonic::{Code, Status};
 
 /// A call is this old at its first question. The followers wait as long before they suspect their leader.
 const ASK_AFTER: Duration = Duration::from_millis(200);
@@ -57,28 +60,43 @@ impl Exchange for HealthCheck {
 }
 
 impl Questions {
-    /// Resolves once the node at `silent`, which led when this began, is known to be replaced. Otherwise it never does.
+    /// Resolves once the node at `silent`, which led when this began, is replaced and still silent. Otherwise it never does.
     pub async fn replaced(&self, client: &Client, health: &Endpoints, silent: usize) {
-        let Some(former) = health.leader().filter(|leader| health.of_node(*leader) == Some(silent)) else {
-            return std::future::pending().await;
-        };
+        if let Some(former) = health.leader().filter(|leader| health.of_node(*leader) == Some(silent))
+            && self.has_successor(client, health, (former, silent)).await
+            // A leader that has only handed over still answers, and the call may be the one that made it do so.
+            && timeout(SHORT_PAUSE, check(client, silent)).await.is_err()
+        {
+            return;
+        }
+        std::future::pending().await
+    }
+
+    /// Asks the nodes other than `silent` until one names another leader than `former`. Returns false if it may not ask.
+    async fn has_successor(
+        &self,
+        client: &Client,
+        health: &Endpoints,
+        (former, silent): (u64, usize),
+    ) -> bool {
         sleep(ASK_AFTER - SHORT_PAUSE).await;
         let _turn = self.turn.lock().await;
         let others = (0..client.endpoints().len()).filter(|endpoint| *endpoint != silent);
         for (asked, endpoint) in others.cycle().enumerate() {
-            if health.leader() != Some(former) {
-                return;
-            }
-            if self.is_denied.load(Relaxed) {
+            if health.leader() != Some(former) || self.is_denied.load(Relaxed) {
                 break;
             }
             sleep(if asked < SHORT_PAUSES { SHORT_PAUSE } else { LONG_PAUSE }).await;
-            let (timeout, patience, whole) = (QUESTION_TIMEOUT, QUESTION_TIMEOUT, QUESTION_TIMEOUT);
-            let attempt = Attempt { endpoint, number: 1, timeout, patience, whole };
-            let answer = client.in_own_name().attempt(attempt, HEALTH_CHECK, &mut HealthCheck).await;
+            let answer = check(client, endpoint).await;
             self.is_denied
                 .store(answer.is_err_and(|status| status.code() == Code::PermissionDenied), Relaxed);
         }
-        std::future::pending().await
+        health.leader() != Some(former)
     }
+}
+
+async fn check(client: &Client, endpoint: usize) -> Result<(), Status> {
+    let (timeout, patience, whole) = (QUESTION_TIMEOUT, QUESTION_TIMEOUT, QUESTION_TIMEOUT);
+    let attempt = Attempt { endpoint, number: 1, timeout, patience, whole };
+    client.in_own_name().attempt(attempt, HEALTH_CHECK, &mut HealthCheck).await
 }

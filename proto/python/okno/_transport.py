@@ -168,6 +168,14 @@ class Transport:
                 self._asking.release()
         return not self.is_leader(node)
 
+    def is_silent(self, node: int) -> bool:
+        """A leader that has only handed over still answers, and a slow call may be the one that made it do so."""
+        with suppress(Error):
+            check = self.start(node, HEALTH_CHECK, b"", 1, is_bulk=False)
+            check.begin(QUESTION_PAUSES[0])
+            return not check.headers
+        return False
+
     def _connect(self, node: int, files: list[bytes], is_bulk: bool) -> Any:
         ca, cert, key = files
         # gRPC hides the node's certificate. This check is as strict, because a node refuses callers of other clusters.
@@ -240,14 +248,18 @@ class Call:
         ended, until = threading.Event(), time.monotonic() + seconds
 
         def expire() -> None:
-            pause, asked = ASK_AFTER_SECONDS if watches_leader else seconds, 0
+            node, is_watching, asked = self._key[0], watches_leader, 0
+            pause = ASK_AFTER_SECONDS if is_watching else seconds
             while not ended.wait(min(pause, until - time.monotonic())):
-                is_over = time.monotonic() >= until or (watches_leader and self._transport.is_replaced(self._key[0], asked))
+                is_over = time.monotonic() >= until
+                if is_watching and not is_over and self._transport.is_replaced(node, asked):
+                    is_over, is_watching = self._transport.is_silent(node), False
                 if is_over and not ended.is_set():
                     self._is_late = True
                     self.cancel()
                     return
-                pause, asked = QUESTION_PAUSES[min(asked, len(QUESTION_PAUSES) - 1)], asked + 1
+                pause = QUESTION_PAUSES[min(asked, len(QUESTION_PAUSES) - 1)] if is_watching else seconds
+                asked += 1
 
         threading.Thread(target=expire, daemon=True).start()
         try:

@@ -187,8 +187,8 @@ pub(crate) fn edit(entry: &NodeEntry, change: impl FnOnce(&mut toml::Table)) {
 }
 
 /// The settings that have no default, and are therefore absent from a generated file.
-const UNSET_BY_DEFAULT: [&str; 6] =
-    ["keep_log_for", "keep_log_bytes", "of", "public_listen", "scanner", "alarm"];
+const UNSET_BY_DEFAULT: [&str; 7] =
+    ["keep_log_for", "keep_log_bytes", "of", "public_listen", "scanner", "alarm", "silence_min"];
 
 /// Overwrites a setting. Panics if it is unknown, so that a misspelt name does not go unnoticed.
 pub(crate) fn put(table: &mut toml::Table, section: &str, key: &str, value: toml::Value) {
