@@ -17,7 +17,7 @@ const CUT: (f64, f64) = (0.7, 0.9);
 const GROWTH_CAREFUL: f64 = 1.1;
 const GROWTH_QUICK: f64 = 2.0;
 const CAREFUL_FOR: Duration = Duration::from_secs(1);
-/// Under load, the unloaded delay is forgotten by this factor in each window, which halves it in 35 s. If a disk was slow
+/// Under load, the unloaded delay is forgotten by this factor in each window, which halves it in about 35 s. If a disk was slow
 /// only for a while, the limit thus comes down again. If it still is, the delay is measured anew at the minimum.
 const FORGETTING: f64 = 0.998;
 /// The unloaded delay grows by at most this factor in a window, so that one stall does not count as a slow disk.
@@ -101,8 +101,9 @@ impl Limit {
     /// Ends a window. A delay up to `tolerated` does not cut the limit.
     pub fn steer(&mut self, Reading { delay, downstream }: Reading, tolerated: Duration, now: Duration) {
         let Settings { least, start, most, .. } = self.settings;
-        let windows =
-            now.saturating_sub(std::mem::replace(&mut self.window_began, now)).div_duration_f64(WINDOW);
+        let elapsed = now.saturating_sub(std::mem::replace(&mut self.window_began, now));
+        // A window lasts at least as long as one call.
+        let windows = elapsed.div_duration_f64(WINDOW.max(delay));
         let peak = std::mem::take(&mut self.peak);
         // If the delay stays at the minimum, its cause is not the number of calls, but a slow disk or host.
         let is_light = (peak <= least || self.get() <= least) && downstream == Downstream::Clear;
@@ -113,11 +114,13 @@ impl Limit {
         self.unloaded = delay.min(remembered);
         let allowed = tolerated.max(2 * self.unloaded);
         let is_over = delay > allowed || downstream == Downstream::Swamped;
+        // A limit that rose now would end the learning halfway, and soon fall back to the minimum.
+        let is_learning = self.get() <= least && is_light && delay > tolerated.max(self.unloaded);
         if is_over && peak > least && !mutants::is(Mutant::NeverCutLimit) {
             let factor = allowed.div_duration_f64(delay).clamp(CUT.0, CUT.1);
             self.value = (self.value.min(peak as f64) * factor).max(least as f64);
             self.cut_at = Some(now);
-        } else if downstream != Downstream::Draining || peak <= least {
+        } else if !is_learning && (downstream != Downstream::Draining || peak <= least) {
             let is_careful = self.cut_at.is_some_and(|cut_at| now < cut_at + CAREFUL_FOR);
             let growth = if is_careful { GROWTH_CAREFUL } else { GROWTH_QUICK };
             // A limit that is not used must not grow, or the next flood would find none.
