@@ -241,3 +241,14 @@ proptest! {
         prop_assert!(!found.wait.buckets.contains_key(&0) && !found.service.buckets.contains_key(&0), "an unknown time counts as none");
     }
 }
+
+#[test]
+fn a_system_that_registers_visitors_in_a_loop_leaves_half_of_the_numbers() {
+    let mut world = world();
+    let registered = day(world.now_ms, &[(5, 1)]).0.remove(0);
+    let refused = (0..).find_map(|n| {
+        let event = ExternalEvent { id: format!("event-{n}"), ticket: format!("N{n}"), ..registered.clone() };
+        world.queue(OFFICE, &Command::Outside(event)).err().map(|refusal| (n, refusal.reason.to_string()))
+    });
+    assert_eq!(refused, Some((500, "DEVICE_TICKETS_LIMIT".to_owned())));
+}

@@ -1,7 +1,11 @@
-//! Tests that no device can use up a day's ticket numbers.
+//! Tests that no device can use up a day's ticket numbers, or its slots.
 
-use crate::entities::world::{World, origin};
-use okno_domain::queue::{Command, Purpose, Shortage, TicketRef};
+use crate::entities::world::{World, moment, origin};
+use okno_domain::{
+    directory::{self, DayHours, QueueSettings},
+    queue::{Command, Purpose, Shortage, TicketRef},
+    time::MINUTE_MS,
+};
 
 const OFFICE: &str = "tikhaya";
 
@@ -26,7 +30,10 @@ fn a_looping_kiosk_leaves_half_of_the_numbers_and_works_again_once_its_tickets_a
     assert_eq!((taken.len(), reason.as_str()), (500, "DEVICE_TICKETS_LIMIT"));
     let (day, prefix) = (taken[0].day, taken[0].number.chars().next().unwrap());
     let shortages = |world: &World, day| world.queues[OFFICE].state.shortages(day);
-    assert_eq!(shortages(&world, day), [Shortage { prefix, device: Some("kiosk/kiosk-1".into()) }]);
+    assert_eq!(
+        shortages(&world, day),
+        [Shortage { prefix, caller: "kiosk/kiosk-1".into(), is_none_left: false }]
+    );
     assert_eq!(shortages(&world, day.tomorrow().unwrap()), []);
 
     world.origin = origin("operator", "anna", "");
@@ -38,5 +45,73 @@ fn a_looping_kiosk_leaves_half_of_the_numbers_and_works_again_once_its_tickets_a
 
     let (taken, reason) = take_all(&mut world, "operator", "anna");
     assert_eq!((taken.len(), reason.as_str()), (249, "TICKETS_EXHAUSTED"));
-    assert_eq!(shortages(&world, day), [Shortage { prefix, device: None }]);
+    assert_eq!(
+        shortages(&world, day),
+        [Shortage { prefix, caller: "kiosk/kiosk-1".into(), is_none_left: true }]
+    );
+}
+
+#[test]
+fn a_workstation_that_removes_each_ticket_it_takes_leaves_half_of_the_numbers_too() {
+    let mut world = World::with_office();
+    world.origin = origin("workstation", "ws-1", "");
+    let take =
+        Command::TakeTicket { purpose: Purpose::Apply, service: String::new(), category: String::new() };
+    let mut taken = 0;
+    while let Ok(reply) = world.queue(OFFICE, &take) {
+        let ticket = reply.ticket().expect("a ticket").ticket.clone();
+        world.queue(OFFICE, &Command::Leave { ticket }).expect("removed");
+        taken += 1;
+    }
+    assert_eq!(taken, 500);
+}
+
+/// Lets a caller of this kind ask for every slot of these services on four days, and returns how many it gets on each.
+fn book_all(kind: &str, by_windows: bool, services: &[&str]) -> [usize; 4] {
+    let mut world = World::with_office();
+    // Twelve hours have 48 slots of 15 minutes. Half of the time of two windows holds as many visits.
+    let hours =
+        (1..=7).map(|weekday| DayHours { weekday, opens_minute: 480, closes_minute: 1_200 }).collect();
+    let mut settings = QueueSettings { office: OFFICE.into(), hours, ..QueueSettings::default() };
+    settings.booking.capacity.by_windows = by_windows;
+    world.origin = origin("admin", "root", "");
+    world.directory(&directory::Command::PutQueueSettings(Box::new(settings))).unwrap();
+    world.level = okno_domain::level::ACCESS;
+    world.directory(&directory::Command::SetMode { strict: kind == "portal" }).unwrap();
+    world.origin = origin(kind, &format!("{kind}-1"), "");
+    [3, 4, 5, 6].map(|day| {
+        let slots = (0..48).map(|slot| moment(&format!("2026-03-0{day}T08:00")) + slot * 15 * MINUTE_MS);
+        let book = |(service, slot_ms): (&&str, i64)| {
+            let (category, reference) = Default::default();
+            Command::Book {
+                purpose: Purpose::Apply,
+                service: (*service).into(),
+                category,
+                slot_ms,
+                reference,
+            }
+        };
+        let wishes = services.iter().flat_map(|service| slots.clone().map(move |slot_ms| (service, slot_ms)));
+        wishes.filter(|wish| world.queue(OFFICE, &book(*wish)).is_ok()).count()
+    })
+}
+
+#[test]
+fn a_caller_with_a_hundred_pending_bookings_leaves_half_of_each_further_day() {
+    assert_eq!(book_all("kiosk", false, &[""]), [48, 48, 24, 24]);
+    assert_eq!(book_all("kiosk", true, &["", "paper"]), [48, 48, 24, 24]);
+    assert_eq!(book_all("portal", true, &["", "paper"]), [48, 48, 24, 24]);
+}
+
+#[test]
+fn a_looping_workstation_does_not_stop_the_consultations_of_an_officer() {
+    let mut world = World::with_office();
+    world.level = okno_domain::level::NUMBERS;
+    let (about, window, service, note) = Default::default();
+    let consult = Command::Consult { about, window, ticket: None, service, note };
+    let recorded = [("workstation", "ws-1"), ("operator", "anna")].map(|(kind, id)| {
+        world.origin = origin(kind, id, "");
+        std::iter::from_fn(|| world.queue(OFFICE, &consult).ok()).count()
+    });
+    assert_eq!(recorded, [1_000, 100]);
 }

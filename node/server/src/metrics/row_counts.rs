@@ -72,10 +72,14 @@ pub fn collect(query: &Query) -> Result<RowCounts, StorageError> {
     };
     for office in query.world().directory.offices() {
         let Some(read) = query.queue(&office.code, Subset::Hall)? else { continue };
-        for Shortage { prefix, device } in read.value.shortages(local_date(now_ms, office.utc_offset_minutes))
+        for Shortage { prefix, caller, is_none_left } in
+            read.value.shortages(local_date(now_ms, office.utc_offset_minutes))
         {
-            let cause =
-                device.map_or("none is left".to_owned(), |device| format!("{device} has had its share"));
+            let cause = if is_none_left {
+                format!("none is left, and {caller} has taken the most")
+            } else {
+                format!("{caller} has had its share")
+            };
             counts.ticket_shortages.push(format!("office {}, letter {prefix}: {cause}", office.code));
         }
         // A closed window is not counted, even if its workstation is attached.

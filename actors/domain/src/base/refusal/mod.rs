@@ -30,8 +30,10 @@ macro_rules! reasons {
     };
 }
 
+mod queue;
 mod reasons;
 mod warnings;
+pub use queue::*;
 pub use reasons::*;
 pub use warnings::*;
 
@@ -83,7 +85,7 @@ impl Refusal {
 
 /// Returns all reasons of the domain, sorted by code.
 pub fn all() -> impl Iterator<Item = &'static Reason> {
-    let mut all: Vec<_> = reasons::LISTED.iter().chain(warnings::LISTED).collect();
+    let mut all: Vec<_> = [reasons::LISTED, queue::LISTED, warnings::LISTED].into_iter().flatten().collect();
     all.sort_by_key(|reason| reason.code);
     all.into_iter()
 }

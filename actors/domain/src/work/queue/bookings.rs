@@ -219,7 +219,7 @@ impl Queue {
         if taken {
             return Err(refuse(SLOT_TAKEN).with("slot_ms", slot_ms.to_string()));
         }
-        self.expect_booking_quota((service, day), reference, at)?;
+        self.expect_booking_quota((service, group, day), reference, at)?;
         self.free_name(day, at)
     }
 

@@ -8,7 +8,7 @@
 //! - In no hour around the visit do bookings take more than their share of those windows' time. For a long visit
 //!   or a small share, the period is as long as one visit needs.
 
-use super::{BookingState, Queue, builder::QueueContext, order};
+use super::{Booking, BookingState, Queue, builder::QueueContext, order};
 use crate::{
     directory::{Capacity, Window},
     time::{HOUR_MS, MINUTE_MS, local_hour_ms},
@@ -67,9 +67,21 @@ pub(super) struct DayPlan {
 
 impl Queue {
     pub(super) fn day_plan(&self, group: char, day: Date, at: &QueueContext<'_>) -> DayPlan {
+        self.day_plan_with(|_| true, group, day, at)
+    }
+
+    /// Returns the plan as it would be with only the bookings that `counts` selects.
+    pub(super) fn day_plan_with(
+        &self,
+        counts: impl Fn(&Booking) -> bool,
+        group: char,
+        day: Date,
+        at: &QueueContext<'_>,
+    ) -> DayPlan {
         let capacity = &at.settings.booking.capacity;
         let held = self.bookings_of(day).filter(|one| !matches!(one.state, BookingState::Cancelled { .. }));
         let visits: Vec<(Period, char)> = held
+            .filter(|one| counts(one))
             .map(|one| {
                 let until_ms = one.slot_ms + i64::from(at.settings.step_minutes(&one.service)) * MINUTE_MS;
                 ((one.slot_ms, until_ms), self.prefix(one.purpose, &one.service, day, at))
@@ -129,13 +141,27 @@ impl DayPlan {
         self.pools[&group].iter().copied().filter(works)
     }
 
+    /// Returns true if the bookings take at least `percent` of the time that may be booked in `period`.
+    pub fn is_booked_to(&self, percent: i64, period: Period) -> bool {
+        self.booked(period, &self.visits) * 100 >= self.bookable(period) * percent
+    }
+
     fn keeps_share(&self, period: Period, visit: Period, near: &[(Period, char)]) -> bool {
-        let booked: i64 = near.iter().map(|(one, group)| overlap_ms(*one, period) * self.loads[group]).sum();
+        self.booked(period, near) + (visit.1 - visit.0) * WHOLE <= self.bookable(period)
+    }
+
+    /// Returns the load of `visits` on the group's windows, in milliseconds times [`WHOLE`].
+    fn booked(&self, period: Period, visits: &[(Period, char)]) -> i64 {
+        visits.iter().map(|(one, group)| overlap_ms(*one, period) * self.loads[group]).sum()
+    }
+
+    /// Returns the load that bookings may put on the group's windows, in the same unit.
+    fn bookable(&self, period: Period) -> i64 {
         let working_ms = |window: &usize| {
             period.1 - period.0 - self.breaks[*window].iter().map(|one| overlap_ms(*one, period)).sum::<i64>()
         };
         let available: i64 = self.pools[&self.group].iter().map(working_ms).sum();
-        booked + (visit.1 - visit.0) * WHOLE <= available * WHOLE * self.percent / 100
+        available * WHOLE * self.percent / 100
     }
 
     fn has_window(&self, at_ms: i64, near: &[(Period, char)]) -> bool {

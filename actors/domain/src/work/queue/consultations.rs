@@ -4,6 +4,7 @@
 use super::{
     Event, Queue, Reply, TicketRef, TicketState,
     builder::QueueContext,
+    shortage::UNSERVED_ASSURED,
     statistics::{self, Consulted},
     types::NOTE_MAX,
 };
@@ -22,6 +23,8 @@ use std::sync::Arc;
 /// The maximum number of consultations per office and day: over thirty for each of thirty windows. With at
 /// most 93 days retained, it bounds memory to about 25 MB.
 pub const CONSULTATIONS_PER_DAY_MAX: u32 = 1_000;
+/// The number of further ones for officers who have recorded few, so that one program in a loop does not stop them.
+const CONSULTATIONS_RESERVE: u32 = 1_000;
 /// A longer consultation is treated as a typing error.
 const SECONDS_MAX: u32 = 4 * 3_600;
 
@@ -88,6 +91,21 @@ impl Queue {
         self.consultations.range((day, 0)..=(day, u32::MAX)).map(|(_, consultation)| consultation.as_ref())
     }
 
+    /// Returns the number of the day's next consultation, unless this officer may record no more.
+    pub(super) fn next_consultation(&self, day: Date, officer: &str) -> Result<u32, Refusal> {
+        let number = self.consultations(day).last().map_or(0, |last| last.number) + 1;
+        let has_few = || {
+            let own = self.consultations(day).filter(|one| one.officer == officer).count();
+            u32::try_from(own).is_ok_and(|own| own < UNSERVED_ASSURED)
+        };
+        if number <= CONSULTATIONS_PER_DAY_MAX
+            || (number <= CONSULTATIONS_PER_DAY_MAX + CONSULTATIONS_RESERVE && has_few())
+        {
+            return Ok(number);
+        }
+        Err(refuse(CONSULTATIONS_LIMIT).with("consultations", format!("at most {CONSULTATIONS_PER_DAY_MAX}")))
+    }
+
     pub(super) fn consult(
         &self,
         input: &NewConsultation<'_>,
@@ -122,18 +140,15 @@ impl Queue {
                 .filter(|seconds| *seconds <= SECONDS_MAX));
         }
         let window = self.resolve_window(input.window, at)?;
-        let number = self.consultations(at.day).last().map_or(0, |last| last.number) + 1;
-        if number > CONSULTATIONS_PER_DAY_MAX {
-            return Err(refuse(CONSULTATIONS_LIMIT)
-                .with("consultations", format!("at most {CONSULTATIONS_PER_DAY_MAX}")));
-        }
+        let officer = self.officer_at(&window, at);
+        let number = self.next_consultation(at.day, &officer)?;
         let consultation = Arc::new(Consultation {
             day: at.day,
             number,
             at_ms: at.now_ms,
             service: input.service.to_owned(),
             note: note.to_owned(),
-            officer: self.officer_at(&window, at),
+            officer,
             window,
             ticket: input.ticket.cloned(),
             about,

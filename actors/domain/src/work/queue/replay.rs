@@ -12,9 +12,8 @@
 //! - The office's sweeps, timers and case numbers are not adopted, because the queue has its own.
 
 use super::{
-    BOOKINGS_MAX, Booking, BookingState, CASES_PER_TICKET_MAX, CONSULTATIONS_PER_DAY_MAX, Closing,
-    Consultation, Counted, Ending, Event, Move, Moved, Queue, TICKETS_PER_PREFIX_MAX, Ticket, TicketRef,
-    TicketState, WORK_MAX, WindowRecord,
+    BOOKINGS_MAX, Booking, BookingState, CASES_PER_TICKET_MAX, Closing, Consultation, Counted, Ending, Event,
+    Move, Moved, Queue, TICKETS_PER_PREFIX_MAX, Ticket, TicketRef, TicketState, WORK_MAX, WindowRecord,
     builder::Builder,
     day::{CLOSE_TIMER, SWEEP_TIMER},
     restored,
@@ -22,7 +21,7 @@ use super::{
 use crate::{
     entity::{Context, Entity, EventMeta, Refusal, TimerChange},
     level,
-    refusal::{BOOKINGS_LIMIT, CONSULTATIONS_LIMIT, refuse},
+    refusal::{BOOKINGS_LIMIT, refuse},
     replay::{
         ConflictKind, OfflineAction, Replay, SyncedEntry, Warning, expect, invalid_entry, is_name,
         is_timestamp, own_office,
@@ -463,11 +462,7 @@ impl Replayer<'_> {
             return Ok(());
         }
         let queue = self.draft.queue;
-        let number = queue.consultations(synced.day).last().map_or(0, |last| last.number) + 1;
-        if number > CONSULTATIONS_PER_DAY_MAX {
-            return Err(refuse(CONSULTATIONS_LIMIT)
-                .with("consultations", format!("at most {CONSULTATIONS_PER_DAY_MAX}")));
-        }
+        let number = queue.next_consultation(synced.day, &synced.officer)?;
         let consultation = Arc::new(Consultation { number, ..synced.clone() });
         self.draft.events.push(Event::Consulted { tallies: queue.tallies_of(&consultation), consultation });
         Ok(())

@@ -204,6 +204,7 @@ impl<'a> Report<'a> {
             let free = (1..=TICKETS_PER_PREFIX_MAX).rev().map(name).find(|name| queue.ticket(name).is_none());
             free.ok_or_else(|| refuse(TICKETS_EXHAUSTED).with("letter", ticket.group))?
         } else {
+            queue.expect_share_left(ticket.group, at)?;
             name(queue.next_number(ticket.group, at)?)
         };
         Ok(self.draft.moved_by(ticket, Move::Taken, "", Source::Reported(at.now_ms)))

@@ -2,7 +2,7 @@
 //!
 //! A kiosk that asks in a loop would take all numbers of a prefix in seconds. So a device gets another number only while more
 //! remain than it has taken in vain. One that loops stops at half, and a second at half of the rest. A sound device reaches
-//! the limit only on a day when the numbers are nearly gone anyway.
+//! the limit only on a day when the numbers are nearly gone anyway. People have no such limit, because they are the way out.
 
 use super::{
     Closing, Queue, TICKETS_PER_PREFIX_MAX, Ticket, TicketState, builder::QueueContext, tickets::caller,
@@ -14,21 +14,23 @@ use crate::{
 use jiff::civil::Date;
 use std::collections::BTreeMap;
 
-/// A device with fewer unserved tickets of a prefix is never refused.
-const UNSERVED_ASSURED: u32 = 100;
+/// A caller with fewer unserved tickets of a prefix, pending bookings or consultations has not had its share.
+pub(super) const UNSERVED_ASSURED: u32 = 100;
 
 /// A prefix of which somebody can get no more numbers today.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Shortage {
     pub prefix: char,
-    /// The device that has had its share, as `kind/id`. It is `None` if no number is left for anybody.
-    pub device: Option<String>,
+    /// The device that has had its share, as `kind/id`. If no number is left, it is the caller that has taken the most.
+    pub caller: String,
+    pub is_none_left: bool,
 }
 
 /// The use of one prefix on one day.
 #[derive(Default)]
 struct Use<'a> {
     issued: u32,
+    taken: BTreeMap<&'a str, u32>,
     unserved: BTreeMap<&'a str, u32>,
 }
 
@@ -39,15 +41,17 @@ impl Use<'_> {
     }
 }
 
+/// A connector counts too, because it reports the tickets of another system's kiosks.
 fn is_device(caller: &str) -> bool {
-    caller.starts_with("kiosk/") || caller.starts_with("workstation/")
+    ["kiosk/", "workstation/", "connector/"].iter().any(|kind| caller.starts_with(kind))
 }
 
-/// Returns true if nobody has come to a window with the ticket. A ticket that the staff have removed no longer counts, so
-/// that a repaired kiosk can work again.
-const fn is_unserved(ticket: &Ticket) -> bool {
+/// Returns true if nobody has come to a window with the ticket. A kiosk's ticket that the staff have removed no longer counts,
+/// so that a repaired kiosk can work again. A workstation can remove tickets by itself, so its removed ones count.
+fn is_unserved(ticket: &Ticket) -> bool {
     match ticket.state {
-        TicketState::InService { .. } | TicketState::Closed { why: Closing::Left, .. } => false,
+        TicketState::InService { .. } => false,
+        TicketState::Closed { why: Closing::Left, .. } => !ticket.taken_by.starts_with("kiosk/"),
         TicketState::Finished { begun_ms, .. } => begun_ms.is_none(),
         _ => true,
     }
@@ -75,11 +79,17 @@ impl Queue {
             // After a restore, the numbers that were skipped are issued last.
             let has_gap = self.root.resumed == Some(day) || self.root.hall_lost == Some(day);
             if used.issued >= TICKETS_PER_PREFIX_MAX || (last >= TICKETS_PER_PREFIX_MAX && !has_gap) {
-                found.push(Shortage { prefix, device: None });
+                let most = used.taken.iter().max_by_key(|(_, taken)| **taken);
+                let caller = most.map(|(caller, _)| (*caller).to_owned()).unwrap_or_default();
+                found.push(Shortage { prefix, caller, is_none_left: true });
                 continue;
             }
             let devices = used.unserved.keys().filter(|device| used.has_had_share(device));
-            found.extend(devices.map(|device| Shortage { prefix, device: Some((*device).to_owned()) }));
+            found.extend(devices.map(|device| Shortage {
+                prefix,
+                caller: (*device).to_owned(),
+                is_none_left: false,
+            }));
         }
         found
     }
@@ -90,6 +100,7 @@ impl Queue {
             self.all_tickets().filter(|own| own.ticket.day == day && own.ticket.number.starts_with(prefix))
         {
             used.issued += 1;
+            *used.taken.entry(&ticket.taken_by).or_default() += 1;
             if ticket.booking.is_none() && is_unserved(ticket) && is_device(&ticket.taken_by) {
                 *used.unserved.entry(&ticket.taken_by).or_default() += 1;
             }
