@@ -5,7 +5,7 @@
 
 use super::{
     OPERATION_TIMEOUT,
-    link::{Link, Server},
+    link::{Link, Server, framed},
 };
 use crate::{cli::Failure, sample};
 use bytes::Bytes;
@@ -87,7 +87,8 @@ pub async fn members(addresses: &[String], files: &TlsFiles) -> Result<(Vec<Serv
         let member = Server::Etcd(Member { address: address.clone(), tls: tls.clone() });
         let link = Link::new(member.clone()).map_err(|error| usage_error(&error))?;
         link.connect().await.map_err(|error| Failure::Broken(format!("{address}: {error}")))?;
-        let status = link.send("/etcdserverpb.Maintenance/Status", Effect::Reads, (), OPERATION_TIMEOUT);
+        let status =
+            link.send("/etcdserverpb.Maintenance/Status", Effect::Reads, framed(&[], &()), OPERATION_TIMEOUT);
         let leads = |status: StatusResponse| status.header.is_some_and(|own| own.member_id == status.leader);
         if status.await.is_ok_and(leads) {
             leader = Some(index);
@@ -103,12 +104,13 @@ pub async fn put(link: &Link, key: &str, timeout: Duration) -> Result<(), Class>
         key: key.to_owned().into(),
         value: Bytes::from_static(sample::prose(VALUE_BYTES).as_bytes()),
     };
-    link.send("/etcdserverpb.KV/Put", Effect::Mutates, pair, timeout).await
+    link.send("/etcdserverpb.KV/Put", Effect::Mutates, framed(&[], &pair), timeout).await
 }
 
 /// Reads a key. A missing key counts as a refusal.
 pub async fn get(link: &Link, key: &str, timeout: Duration) -> Result<(), Class> {
     let range = KeyValue { key: key.to_owned().into(), value: Bytes::new() };
-    let found: RangeResponse = link.send("/etcdserverpb.KV/Range", Effect::Reads, range, timeout).await?;
+    let found: RangeResponse =
+        link.send("/etcdserverpb.KV/Range", Effect::Reads, framed(&[], &range), timeout).await?;
     if found.count == 1 { Ok(()) } else { Err(Class::Refused) }
 }

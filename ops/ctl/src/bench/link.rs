@@ -75,9 +75,14 @@ impl Link {
     }
 
     async fn open(&self) -> io::Result<SendRequest<Bytes>> {
-        if let Some(sender) = self.current() {
-            return Ok(sender);
+        match self.current() {
+            Some(sender) => Ok(sender),
+            // The state of a handshake is large, and would otherwise be allocated and copied for every call.
+            None => Box::pin(self.reopen()).await,
         }
+    }
+
+    async fn reopen(&self) -> io::Result<SendRequest<Bytes>> {
         let _turn = self.opening.lock().await;
         if let Some(sender) = self.current() {
             return Ok(sender);
@@ -101,21 +106,17 @@ impl Link {
 
     /// Calls an Okno method once, without retries.
     pub async fn call<C: Call>(&self, request: C, timeout: Duration) -> Result<C::Response, Class> {
-        self.send(C::PATH, C::EFFECT, request, timeout).await
+        self.send(C::PATH, C::EFFECT, framed(&[], &request), timeout).await
     }
 
-    /// Calls the gRPC method at `path` once, without retries. On failure, returns the error's class.
-    pub async fn send<Q, R>(
+    /// Calls the gRPC method at `path` once with a [`framed`] request, without retries. On failure, returns the error's class.
+    pub async fn send<R: prost::Message + Default>(
         &self,
         path: &'static str,
         effect: Effect,
-        request: Q,
+        request: Bytes,
         timeout: Duration,
-    ) -> Result<R, Class>
-    where
-        Q: prost::Message + 'static,
-        R: prost::Message + Default + 'static,
-    {
+    ) -> Result<R, Class> {
         let Ok(sender) = self.open().await else { return Err(Class::NotApplied) };
         let mut uri = self.origin.clone().into_parts();
         uri.path_and_query = Some(PathAndQuery::from_static(path));
@@ -123,14 +124,8 @@ impl Link {
             .header(header::CONTENT_TYPE, HeaderValue::from_static("application/grpc"))
             .header(header::TE, HeaderValue::from_static("trailers"))
             .header("grpc-timeout", format!("{}m", timeout.as_millis()));
-        let length = request.encoded_len();
-        let mut frame = Vec::with_capacity(PREFIX_BYTES + length);
-        frame.put_u8(0);
-        frame.put_u32(u32::try_from(length).map_err(|_| Class::NotApplied)?);
-        let (Ok(head), Ok(())) = (head.body(()), request.encode(&mut frame)) else {
-            return Err(Class::NotApplied);
-        };
-        match tokio::time::timeout(timeout, exchange(sender, head, frame.into())).await {
+        let Ok(head) = head.body(()) else { return Err(Class::NotApplied) };
+        match tokio::time::timeout(timeout, exchange(sender, head, request)).await {
             Ok(Ok(frame)) => {
                 frame.get(PREFIX_BYTES..).and_then(|message| R::decode(message).ok()).ok_or(Class::Unknown)
             }
@@ -158,6 +153,17 @@ impl Link {
         }
         class
     }
+}
+
+/// Returns a request with its gRPC prefix. Protobuf merges it with the fields that `constant` has already encoded.
+pub fn framed(constant: &[u8], request: &impl prost::Message) -> Bytes {
+    let length = constant.len() + request.encoded_len();
+    let mut frame = Vec::with_capacity(PREFIX_BYTES + length);
+    frame.put_u8(0);
+    frame.put_u32(u32::try_from(length).expect("the requests of a benchmark are small"));
+    frame.put_slice(constant);
+    request.encode(&mut frame).expect("a vector grows");
+    frame.into()
 }
 
 enum Failed {

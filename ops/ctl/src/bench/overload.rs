@@ -6,16 +6,17 @@
 
 use super::{
     Caller, Site, document,
-    link::{Link, Server},
+    link::{Link, Server, framed},
     meta, milliseconds, rounded,
 };
 use crate::cli::{self, Connection, Failure};
 use clap::Args;
 use hdrhistogram::Histogram;
 use okno_client::{
-    Class,
+    Call, Class,
     v1::{AddDocumentRequest, GetCaseRequest, OpenCaseRequest},
 };
+use prost::Message;
 use serde::Serialize;
 use std::{
     cell::RefCell,
@@ -114,21 +115,24 @@ async fn timed(tally: Rc<RefCell<Tally>>, call: impl Future<Output = Result<(), 
 }
 
 /// Opens a case, or puts a new key if there is no `opening`, and returns its id.
-async fn create(link: &Link, opening: Option<&OpenCaseRequest>) -> Result<String, Class> {
+async fn create(link: &Link, opening: Option<&[u8]>) -> Result<String, Class> {
     let Some(opening) = opening else {
         let key = okno_client::new_request_id().to_string();
         return super::etcd::put(link, &key, TIMEOUT).await.map(|()| key);
     };
-    Ok(link.call(OpenCaseRequest { meta: meta(), ..opening.clone() }, TIMEOUT).await?.case_id)
+    let request = framed(opening, &OpenCaseRequest { meta: meta(), ..Default::default() });
+    let opened: <OpenCaseRequest as Call>::Response =
+        link.send(OpenCaseRequest::PATH, OpenCaseRequest::EFFECT, request, TIMEOUT).await?;
+    Ok(opened.case_id)
 }
 
 /// Makes the clerk's calls for `span`, without waiting for replies, and returns their tally.
-async fn clerk(server: Server, opening: Option<OpenCaseRequest>, span: Duration) -> Result<Tally, Failure> {
+async fn clerk(server: Server, opening: Option<Vec<u8>>, span: Duration) -> Result<Tally, Failure> {
     let link = Caller::connect(&[server], 1).await?.remove(0);
     let broken = |class: Class| Failure::Broken(format!("the clerk's case: {}", class.name()));
     let (calls, mut cases) = (span.div_duration_f64(CLERK_EVERY) as u32, Vec::new());
     for _ in 0..calls.div_ceil(CALLS_PER_CASE) {
-        cases.push(create(&link, opening.as_ref()).await.map_err(broken)?);
+        cases.push(create(&link, opening.as_deref()).await.map_err(broken)?);
     }
     let (tally, began) = (Tally::new(), Instant::now());
     let call = async |number: u32| {
@@ -154,13 +158,13 @@ struct Callers {
     portal: Vec<Rc<Link>>,
     /// The server that the clerk calls.
     clerks: Server,
-    /// The request that opens a case, or `None` for etcd.
-    opening: Option<OpenCaseRequest>,
+    /// The request that opens a case, or `None` for etcd. It is encoded once, because the flood shares the nodes' cores.
+    opening: Option<Vec<u8>>,
 }
 
 impl Callers {
     async fn portal_call(self: Rc<Self>, number: usize) -> Result<(), Class> {
-        create(&self.portal[number % self.portal.len()], self.opening.as_ref()).await.map(drop)
+        create(&self.portal[number % self.portal.len()], self.opening.as_deref()).await.map(drop)
     }
 
     async fn capacity(self: &Rc<Self>, span: Duration) -> f64 {
@@ -245,7 +249,10 @@ pub async fn run(connection: &Connection, args: &OverloadArgs) -> Result<(), Fai
     let callers = Rc::new(Callers {
         portal: Caller::connect(portals, args.connections as usize).await?,
         clerks: clerks.servers[leader].clone(),
-        opening: clerks.place.as_ref().map(|place| place.opening(0)),
+        opening: clerks
+            .place
+            .as_ref()
+            .map(|place| OpenCaseRequest { meta: None, ..place.opening(0) }.encode_to_vec()),
     });
     let span = Duration::from_secs(args.seconds.into());
     let floods = async {
