@@ -390,6 +390,23 @@ mod tests {
     }
 
     #[test]
+    fn a_call_that_waits_for_a_new_leader_keeps_time_to_say_not_applied() {
+        let wait_ms = |left_ms| {
+            let wire = WireIn {
+                principal: Principal { kind: "admin".into(), id: "root".into() },
+                workstation: String::new(),
+                request_id: Uuid::nil(),
+                hash: [0; 32],
+                attempt: 1,
+                left_ms,
+                target: WireInTarget::System { op: SystemOp::Time },
+            };
+            wire.readiness_wait_ms(&Limits::default())
+        };
+        assert_eq!([100, 30_000].map(wait_ms), [50, 500]);
+    }
+
+    #[test]
     fn nobody_waits_for_a_leader_for_ever() {
         let mut retry = RetryState::new(0, &Limits::default());
         let no_leader = || Answer::NotApplied(Cause::NoLeader);

@@ -355,7 +355,7 @@ impl WriteCall {
         };
         let known = self.platform.level();
         let repeat = (known < okno_storage::level::known()).then(|| call.clone());
-        let mut result = self.platform.call(call).await;
+        let mut result = self.submit(call).await;
         // This node may lag, and so have refused the command by an outdated feature level. Catch up with a
         // ReadIndex, and retry once if the level has risen.
         if let Some(call) = repeat
@@ -363,7 +363,7 @@ impl WriteCall {
         {
             self.platform.read_index(self.context.deadline).await.map_err(read_failure)?;
             if self.platform.level() > known {
-                result = self.platform.call(call).await;
+                result = self.submit(call).await;
             }
         }
         tracing::debug!(
@@ -376,7 +376,10 @@ impl WriteCall {
             "write"
         );
         match result {
-            CallResult::Done { reply, index } => Ok((reply, self.write_meta(index))),
+            CallResult::Done { reply, index } => {
+                self.context.audit.note_commit();
+                Ok((reply, self.write_meta(index)))
+            }
             CallResult::Refused(refusal) => {
                 let failure = Failure::Refused(refusal);
                 // The adapter does not see the refusals of the commands that arrive within a stream.
@@ -397,6 +400,22 @@ impl WriteCall {
             }
             CallResult::Unknown { reason } => Err(unknown(&self.context, request_id, reason)),
         }
+    }
+
+    /// Submits a command. If an earlier command of the call has been committed, the call cannot be turned away any more, so
+    /// this one is repeated while the leader is overloaded.
+    async fn submit(&self, call: EntityCall) -> CallResult {
+        const PAUSE: Duration = Duration::from_millis(20);
+        while self.context.audit.has_committed() && Instant::now() + PAUSE < call.deadline {
+            match self.platform.call(call.clone()).await {
+                CallResult::NotApplied { reason, .. } if reason == Cause::Overloaded.code() => {
+                    self.door.note_leader_refused(self.caller(), self.context.rule);
+                    tokio::time::sleep(PAUSE).await;
+                }
+                result => return result,
+            }
+        }
+        self.platform.call(call).await
     }
 
     /// Like [`Self::command`], but with the command and reply types of the entity `E`.

@@ -117,7 +117,10 @@ impl NodeWrite {
             trace: self.context.trace(),
         };
         match self.node.gateway.system(call).await {
-            SystemResult::Done { index } => Ok(self.write_meta(index)),
+            SystemResult::Done { index } => {
+                self.context.audit.note_commit();
+                Ok(self.write_meta(index))
+            }
             SystemResult::Refused(refusal) => Err(Failure::Refused(refusal)),
             SystemResult::NotApplied { reason, retry_after_ms } => Err(not_applied(reason, retry_after_ms)),
             SystemResult::Unknown { reason } => Err(unknown(&self.context, request_id, reason)),

@@ -4,7 +4,11 @@
 //! the places, a second greedy one half of the rest, and so on.
 
 use parking_lot::Mutex;
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::HashMap,
+    sync::{Arc, Weak},
+};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 #[derive(Debug, Clone)]
 pub struct Shares(Arc<Mutex<Places>>);
@@ -60,9 +64,70 @@ impl Drop for Place {
     }
 }
 
+/// Lets a few pieces of costly work, such as prints or reports, run at once. The holders that wait take turns, so nobody waits
+/// behind the whole backlog of another.
+#[derive(Debug)]
+pub struct Turns {
+    at_once: usize,
+    running: Arc<Semaphore>,
+    waiting: Shares,
+    /// Each holder's own line, which lets only `at_once` of its pieces into the common one.
+    lines: Mutex<HashMap<String, Weak<Semaphore>>>,
+}
+
+/// The right to run, which ends when this is dropped.
+#[derive(Debug)]
+pub struct Turn {
+    _running: OwnedSemaphorePermit,
+    _own: OwnedSemaphorePermit,
+}
+
+impl Turns {
+    /// One holder may have `waiting_max` pieces waiting, and all together twice as many.
+    pub fn new(at_once: usize, waiting_max: usize) -> Self {
+        let waiting = Shares::new(waiting_max.saturating_mul(2), 1);
+        let running = Arc::new(Semaphore::new(at_once));
+        Self { at_once, running, waiting, lines: Mutex::default() }
+    }
+
+    /// Waits for a turn. Returns `None` at once if `holder` has its share of the places for waiting.
+    pub async fn take(&self, holder: &str) -> Option<Turn> {
+        let _place = self.waiting.take(holder)?;
+        let own = self.line_of(holder).acquire_owned().await.ok()?;
+        let running = self.running.clone().acquire_owned().await.ok()?;
+        Some(Turn { _running: running, _own: own })
+    }
+
+    fn line_of(&self, holder: &str) -> Arc<Semaphore> {
+        let mut lines = self.lines.lock();
+        if let Some(line) = lines.get(holder).and_then(Weak::upgrade) {
+            return line;
+        }
+        lines.retain(|_, line| line.strong_count() > 0);
+        let line = Arc::new(Semaphore::new(self.at_once));
+        lines.insert(holder.to_owned(), Arc::downgrade(&line));
+        line
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use futures::future::join_all;
+
+    #[tokio::test]
+    async fn nobody_waits_behind_the_backlog_of_a_greedy_holder() {
+        let (turns, order) = (Turns::new(1, 4), Mutex::new(String::new()));
+        let work = async |holder: &str| {
+            let _turn = turns.take(holder).await?;
+            tokio::task::yield_now().await;
+            order.lock().push_str(holder);
+            Some(())
+        };
+        let done = join_all(["g", "g", "g", "g", "g", "g", "g", "c"].map(work)).await;
+        assert_eq!(done.iter().filter(|done| done.is_none()).count(), 2);
+        assert_eq!(*order.lock(), "gcgggg");
+    }
 
     #[test]
     fn a_greedy_holder_leaves_room_for_others() {

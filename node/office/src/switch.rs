@@ -25,7 +25,7 @@ use okno_domain::{
     method,
     refusal::{LINE_NEEDED, OFFICE_ALONE, OFFICE_MACHINE_FENCED},
 };
-use okno_infra::{identity::Kind, tls::ConnectionInfo};
+use okno_infra::{identity::Kind, shares::Shares, tls::ConnectionInfo};
 use okno_proto::{metadata, v1};
 use okno_runtime::office::Route;
 use prometheus::IntCounterVec;
@@ -45,9 +45,9 @@ use tokio::{
 use tonic::{Code, Status, body::Body};
 use tower::ServiceExt;
 
-/// The maximum number of calls in flight, not counting open streams. The next constant limits their buffered
-/// request bytes.
-const CALLS_MAX: usize = 256;
+/// The maximum number of calls in flight, not counting open streams. One session gets half of them. The next
+/// constant limits their buffered request bytes.
+const CALLS_MAX: usize = 512;
 const HELD_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// The delay before retrying a call whose route failed.
 const RETRY_DELAY: Duration = Duration::from_millis(50);
@@ -62,7 +62,7 @@ struct SwitchInner {
     services: Services,
     proxy: Proxy,
     report: watch::Receiver<ServerStatus>,
-    call_permits: Semaphore,
+    places: Shares,
     bytes: Semaphore,
     /// Counts calls by what answered them: the cluster, the replica while online, or the offline services.
     calls: IntCounterVec,
@@ -89,7 +89,7 @@ impl Switch {
             services,
             proxy,
             report,
-            call_permits: Semaphore::new(CALLS_MAX),
+            places: Shares::new(CALLS_MAX, 1),
             bytes: Semaphore::new(HELD_BYTES_MAX),
             calls,
         }))
@@ -117,7 +117,9 @@ impl SwitchInner {
         if let Some(failure) = reject_caller(&request) {
             return failure.status(language).into_http();
         }
-        let Ok(_place) = self.call_permits.try_acquire() else {
+        // Calls without a session share by method, so that a flood of one public page does not stop a sign-in.
+        let session = request.headers().get(metadata::SESSION).and_then(|text| text.to_str().ok());
+        let Some(_place) = self.places.take(session.unwrap_or_else(|| request.uri().path())) else {
             return Failure::exhausted("OVERLOADED", "too many calls in the office")
                 .status(language)
                 .into_http();

@@ -165,7 +165,7 @@ async function send(form, button) {
     if (document.body.classList.contains('kiosk') && fields.has('request')) tap(form, fields);
     const action = button?.getAttribute('formaction') ?? form.getAttribute('action');
     const answer = await ask(action, { method: 'POST', body: fields });
-    if (answer.status < 500) sessionStorage.removeItem('taps');
+    if (answer.status < 500 && !unavailable(answer)) sessionStorage.removeItem('taps');
     // A refused choice needs a new id.
     if (answer.status === 422) taps = {};
     online(true);

@@ -247,10 +247,14 @@ impl<W> Gate<W> {
                 .max(limit / OUTSIDE_DIVISOR),
             Class::Background | Class::Exempt => return true,
         };
+        let own = group.callers.get(&id.name).map_or(0, |caller| caller.in_flight);
+        // Calls that cost nothing, such as those whose message never comes, let the limit rise to the bound.
+        if own >= self.settings.most - group.in_flight {
+            return false;
+        }
         if group.in_flight < of_class || mutants::is(Mutant::IgnoreShares) {
             return group.in_flight < of_class;
         }
-        let own = group.callers.get(&id.name).map_or(0, |caller| caller.in_flight);
         own < self.settings.assured.max(of_class / group.callers.len().max(1))
     }
 }
@@ -296,6 +300,13 @@ mod tests {
         assert!(end(&mut gate, "kiosk/looping", 20).is_empty());
         assert_eq!(end(&mut gate, "operator/anna", 1), ["operator/anna"]);
         assert_eq!(end(&mut gate, "kiosk/looping", 1), ["kiosk/looping"]);
+    }
+
+    #[test]
+    fn calls_that_never_end_take_at_most_half_of_the_bound() {
+        let mut gate = Gate::new(Settings { start: 200, most: 200, ..Settings::DOOR });
+        assert_eq!(offer(&mut gate, "kiosk/stalled", 400, Duration::ZERO), [100, 200, 100]);
+        assert_eq!(offer(&mut gate, "operator/anna", 10, Duration::ZERO), [10, 0, 0]);
     }
 
     #[test]

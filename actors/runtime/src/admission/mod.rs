@@ -125,6 +125,8 @@ impl CallerId {
             (Priority::Background(_), _) => Class::Background,
             // A connector's commands to its channel keep its leases.
             (Priority::Exempt, AnyCommand::Channel(_)) => Class::Exempt,
+            // A web server signs the staff in, and keeps their sessions, in its own name.
+            (_, AnyCommand::Account(_)) if principal.kind == "web" => Class::Staff,
             _ => Class::of_kind(&principal.kind),
         };
         Self::new(class, (&principal.kind, &principal.id))

@@ -65,6 +65,8 @@ struct Notes {
     read: bool,
     /// A command has been sent, so the call may have changed something.
     attempted: bool,
+    /// A command has been committed, so the call can no longer end as "not applied".
+    committed: bool,
     denied: bool,
     /// The call's own record has been written, or the call has ended without one.
     finished: bool,
@@ -174,6 +176,15 @@ impl Audit {
         if notes.subject.is_empty() {
             notes.subject = target.to_string();
         }
+    }
+
+    /// Notes that one of the call's commands, or its operation on the cluster, has been committed.
+    pub(crate) fn note_commit(&self) {
+        self.0.notes.lock().committed = true;
+    }
+
+    pub(crate) fn has_committed(&self) -> bool {
+        self.0.notes.lock().committed
     }
 
     /// Notes that an operation on the cluster is about to be sent.

@@ -34,7 +34,7 @@ impl Backend {
         offset: u64,
         length: u64,
     ) -> Result<Bytes, Failure> {
-        RangeReader::new(self.clone(), self.blank_file(id)?, offset, length)?
+        RangeReader::new(self.clone(), "blanks", self.blank_file(id)?, offset, length)?
             .read_all()
             .await
             .map(Bytes::from)

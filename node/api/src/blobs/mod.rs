@@ -36,6 +36,7 @@ pub use office::run_in_office;
 use okno_bucket::BucketSection;
 use okno_infra::{
     alarms::{Alarms, kinds},
+    shares::Shares,
     tls::PeerDialer,
 };
 pub use peers::service as peer_service;
@@ -168,11 +169,11 @@ pub struct BlobStore {
     /// every replica counts as pinned at `started`.
     pins: Mutex<HashMap<Id, (Instant, SystemTime)>>,
     started: Instant,
-    writes: Arc<Semaphore>,
+    writes: Shares,
     /// Separate from `writes` and `generating`, so that slow files delay neither upload pieces nor printed forms.
-    finishes: Arc<Semaphore>,
-    generating: Arc<Semaphore>,
-    reads: Arc<Semaphore>,
+    finishes: Shares,
+    generating: Shares,
+    reads: Shares,
     recognising: Semaphore,
     virus_check: virus_check::VirusCheck,
     metrics: FileMetrics,
@@ -245,10 +246,10 @@ impl BlobStore {
             missing: repair::MissingFiles::default(),
             pins: Mutex::default(),
             started: Instant::now(),
-            writes: Arc::new(Semaphore::new(WRITES_MAX)),
-            finishes: Arc::new(Semaphore::new(FINISHES_MAX)),
-            generating: Arc::new(Semaphore::new(WRITES_MAX)),
-            reads: Arc::new(Semaphore::new(READS_MAX)),
+            writes: Shares::new(WRITES_MAX, 1),
+            finishes: Shares::new(FINISHES_MAX, 1),
+            generating: Shares::new(WRITES_MAX, 1),
+            reads: Shares::new(READS_MAX, 1),
             recognising: Semaphore::new(RECOGNISING_MAX),
             virus_check: virus_check::VirusCheck::default(),
             metrics: FileMetrics::default(),

@@ -10,13 +10,13 @@ use crate::{
 };
 use bytes::Bytes;
 use okno_domain::file::{FileId, FileRef};
+use okno_infra::shares::Place;
 use okno_storage::files::{CHUNK_BYTES, FileError, Reader};
 use std::{
     io::{Read, Seek, SeekFrom},
     sync::Arc,
     time::Duration,
 };
-use tokio::sync::OwnedSemaphorePermit;
 
 /// The size of the largest file that [`Call::read_file_bytes`] loads into memory.
 const IN_MEMORY_MAX: u64 = 16 * 1024 * 1024;
@@ -37,23 +37,30 @@ pub struct RangeReader {
     /// The offset of the next byte to read.
     pub offset: u64,
     end: u64,
-    _permit: OwnedSemaphorePermit,
+    _place: Place,
 }
 
 impl RangeReader {
-    /// Starts a read at `offset`. A `length` of 0 reads to the end of the file.
-    pub fn new(backend: Arc<Backend>, info: FileInfo, offset: u64, length: u64) -> Result<Self> {
+    /// Starts a read at `offset`. A `length` of 0 reads to the end of the file. The read counts towards the share of
+    /// `holder`, who is a caller or a task of the node.
+    pub fn new(
+        backend: Arc<Backend>,
+        holder: &str,
+        info: FileInfo,
+        offset: u64,
+        length: u64,
+    ) -> Result<Self> {
         let size = info.file.size;
         if offset > size {
             return Err(Failure::field("offset", "дальше конца файла", &format!("expected at most {size}")));
         }
         backend.files.store()?;
         backend.files.cold.touch(&info.file.id.0);
-        let permit = backend.files.reads.clone().try_acquire_owned();
-        let _permit =
-            permit.map_err(|_| Failure::exhausted("OVERLOADED", "too many files are being read"))?;
+        let place = backend.files.reads.take(holder);
+        let _place =
+            place.ok_or_else(|| Failure::exhausted("OVERLOADED", "too many files are being read"))?;
         let end = if length == 0 { size } else { size.min(offset.saturating_add(length)) };
-        Ok(Self { backend, info, reader: None, offset, end, _permit })
+        Ok(Self { backend, info, reader: None, offset, end, _place })
     }
 
     /// Returns the next piece, or `None` at the end of the range.
@@ -156,7 +163,10 @@ impl Call {
                 "expected a file of at most 16 MiB",
             ));
         }
-        Ok((file, RangeReader::new(self.backend.clone(), info, 0, 0)?.read_all().await?))
+        Ok((
+            file,
+            RangeReader::new(self.backend.clone(), &self.caller().principal, info, 0, 0)?.read_all().await?,
+        ))
     }
 }
 

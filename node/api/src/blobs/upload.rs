@@ -21,6 +21,7 @@ use okno_domain::{
     level,
     registry::AnyCommand,
 };
+use okno_infra::shares::{Place, Shares};
 use okno_proto::v1;
 use okno_runtime::CallResult;
 use okno_scans::{Error::Refused, Kind, Others, Recognised, Refusal as Why};
@@ -32,10 +33,7 @@ use std::{
     sync::{Arc, atomic::Ordering::Relaxed},
     time::{Duration, Instant},
 };
-use tokio::{
-    sync::{OwnedSemaphorePermit, Semaphore},
-    time::timeout_at,
-};
+use tokio::time::timeout_at;
 
 const PIECE_MAX: usize = 512 * 1024;
 /// The maximum number of unfinished uploads per caller. A further upload evicts the caller's oldest.
@@ -182,9 +180,8 @@ fn incomplete(received: u64) -> Failure {
     )
 }
 
-fn try_permit(permits: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit> {
-    let permit = permits.clone().try_acquire_owned();
-    permit.map_err(|_| Failure::exhausted("OVERLOADED", "too many files are being written"))
+fn take_place(places: &Shares, holder: &str) -> Result<Place> {
+    places.take(holder).ok_or_else(|| Failure::exhausted("OVERLOADED", "too many files are being written"))
 }
 
 /// Returns whether the caller is an office server, which uploads files that it stored offline.
@@ -363,7 +360,8 @@ impl Backend {
         write: impl FnOnce(&mut dyn Write) -> Result<()> + Send + 'static,
     ) -> Result<FileRef> {
         self.files.check_space(false)?;
-        let (backend, name, permit) = (self.clone(), plain_name(name), try_permit(&self.files.generating)?);
+        let permit = take_place(&self.files.generating, &format!("{reader:?}"))?;
+        let (backend, name) = (self.clone(), plain_name(name));
         let work = async move {
             let (_permit, blobs) = (permit, backend.files.clone());
             let made = backend.files.blocking(move || {
@@ -441,7 +439,7 @@ impl Call {
             ));
         }
         blobs.check_size_from(&self.context, end)?;
-        let permit = try_permit(&blobs.writes)?;
+        let permit = take_place(&blobs.writes, &self.caller().principal)?;
         let guard = timeout_at(self.context.deadline.into(), blobs.locks.acquire(&name))
             .await
             .map_err(|_| in_progress())?;
@@ -504,7 +502,7 @@ impl Call {
         let caller: UploadKey = Sha256::digest(self.caller().principal.as_bytes()).into();
         let replicating = async {
             let guard = self.files.locks.acquire(&name).await;
-            let permit = try_permit(&self.files.finishes)?;
+            let permit = take_place(&self.files.finishes, &self.caller().principal)?;
             let work = async move {
                 let _held = (guard, permit);
                 call.replicate_upload(name, &caller, &owner, &request).await
@@ -524,7 +522,8 @@ impl Call {
         let (name, reader) = self.upload_of(&request.upload.clone().unwrap_or_default()).await?;
         let caller: UploadKey = Sha256::digest(self.caller().principal.as_bytes()).into();
         let guard = self.in_time(async { Ok(self.files.locks.acquire(&name).await) }).await?;
-        let (backend, held) = (self.backend.clone(), (guard, try_permit(&self.files.finishes)?));
+        let (backend, held) =
+            (self.backend.clone(), (guard, take_place(&self.files.finishes, &self.caller().principal)?));
         let work = async move {
             let (blobs, whole) = (&backend.files, backend.whole_upload(name, &reader, &request).await?);
             let _held = (held, blobs.locks.acquire(&caller).await, blobs.recognising.acquire().await);

@@ -11,7 +11,7 @@ use crate::{
 };
 use http::{HeaderMap, Response};
 use http_body::Body as _;
-use okno_domain::method::Flag;
+use okno_domain::method::{AuditClass, Flag};
 use okno_infra::identity::{Caller, Kind};
 use okno_runtime::admission::{Admission, Arrival, CallerId, Class, GateMetrics, Settings, WINDOW};
 use std::{
@@ -63,8 +63,13 @@ impl Default for Door {
 
 impl Door {
     pub(super) fn arrive(self: &Arc<Self>, caller: &Caller, rule: &Rule) -> Verdict {
-        // These are the health checks, the operators' diagnostics, and the streams that keep leases.
-        if rule.always || rule.spec.has(Flag::Duplex) {
+        // These are the operators' diagnostics, and the streams that keep leases.
+        let is_diagnosis = rule.always && matches!(caller.kind, Kind::Admin | Kind::Auditor);
+        if is_diagnosis || rule.spec.has(Flag::Duplex) {
+            return Verdict::Exempt;
+        }
+        // Nobody is known yet, so a clerk would have one share with every stranger. The checks of passwords have their own shares.
+        if rule.spec.audit == AuditClass::SignIn {
             return Verdict::Exempt;
         }
         let Some(arrival) = self.admission.arrive(id_of(caller, rule)) else { return Verdict::Refused };
@@ -125,8 +130,9 @@ impl Door {
 }
 
 fn id_of(caller: &Caller, rule: &Rule) -> CallerId {
-    // A web server calls in its own name for the public site and for signing in. A flood of one must not stop the other.
-    let purpose = if caller.kind == Kind::Web { rule.method } else { "" };
+    // A web server calls in its own name for all visitors of the public site. A flood of one page must not stop the others.
+    // Likewise, a client must be able to ask who leads while its other calls wait.
+    let purpose = if caller.kind == Kind::Web || rule.always { rule.method } else { "" };
     CallerId::new(Class::of_kind(caller.kind.name()), (&*caller.principal, purpose))
 }
 
@@ -140,4 +146,20 @@ pub(super) fn refusal(language: Language) -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.headers_mut() = HEADERS[usize::from(language == Language::English)].clone();
     response
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::access::{RULES, find};
+
+    #[tokio::test]
+    async fn only_operators_of_the_cluster_ask_for_its_state_without_a_share() {
+        let door = Arc::new(Door::default());
+        let is_exempt = |kind| {
+            let rule = &RULES[find("/grpc.health.v1.Health/Check").unwrap()];
+            matches!(door.arrive(&Caller::new("okno", kind, "some"), rule), Verdict::Exempt)
+        };
+        assert_eq!([Kind::Admin, Kind::Portal, Kind::Kiosk].map(is_exempt), [true, false, false]);
+    }
 }

@@ -71,6 +71,11 @@ impl Call {
     /// access check or the audit record cannot disclose data.
     fn finish<R>(&self, result: Result<R, Failure>, request: Option<&[u8]>) -> Result<R, Status> {
         let method = self.rule.method;
+        let result = result.map_err(|failure| match failure {
+            // A call of several steps has made its first ones. A repeat with the same request id makes the rest.
+            Failure::NotApplied { reason, .. } if self.audit.has_committed() => Failure::Unknown { reason },
+            other => other,
+        });
         let recorded = self.audit.finish(result.as_ref().err());
         let failure = match recorded.and(result) {
             Ok(response) if self.audit.is_complete() => return Ok(response),
@@ -315,6 +320,19 @@ mod tests {
             Ok(futures::stream::iter([Ok(v1::WatchCasesResponse::default())]))
         });
         assert_eq!(call::<v1::WatchCasesRequest>(&endpoint, &[]).await, (Code::Internal, Bytes::new()));
+    }
+
+    #[tokio::test]
+    async fn a_call_that_has_committed_a_command_never_says_not_applied() {
+        for (has_committed, code) in [(false, Code::ResourceExhausted), (true, Code::Aborted)] {
+            let endpoint = ADAPTER.unary(move |context: CallContext, _: v1::OpenCaseRequest| async move {
+                if has_committed {
+                    context.audit.note_commit();
+                }
+                Err::<v1::OpenCaseResponse, _>(Failure::exhausted("OVERLOADED", ""))
+            });
+            assert_eq!(call::<v1::OpenCaseRequest>(&endpoint, &[]).await.0, code);
+        }
     }
 
     #[tokio::test]

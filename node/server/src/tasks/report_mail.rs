@@ -84,7 +84,7 @@ async fn send(
     let failed = |failure: Failure| failure.reason().to_owned();
     let view = backend.reports.view(backend.cluster.applied_index()).await.map_err(failed)?;
     let (world, reporting, own) = (backend.query.world(), Arc::clone(reporting), schedule.clone());
-    let order = backend.reports.run(move || {
+    let order = backend.reports.run("report-mail", move || {
         let labels = Labeler { english: false, catalogue: &world.catalogue, directory: &world.directory };
         let made = ResolvedQuery::of_schedule(&own, period, &reporting, &world, Visibility::All).and_then(
             |request| {

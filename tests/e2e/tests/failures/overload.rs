@@ -3,10 +3,14 @@
 use futures::{StreamExt, future::join_all, stream};
 use okno_client::v1 as proto;
 use okno_e2e::{cluster::Cluster, desk, eventually, people};
-use proto::queue_service_client::QueueServiceClient;
+use proto::{file_service_client::FileServiceClient, queue_service_client::QueueServiceClient};
 use std::{process::Command, time::Duration};
 
 const OFFICE: &str = people::QUIET_OFFICE;
+const RUNBOOKS: [&str; 2] = [
+    include_str!("../../../../docs/runbooks/tickets-exhausted.md"),
+    include_str!("../../../../docs/runbooks/ru/tickets-exhausted.md"),
+];
 
 async fn metric(cluster: &Cluster, name: &str) -> f64 {
     let text = cluster.admin().call(proto::GetMetricsRequest {}).await.expect("metrics").text;
@@ -36,6 +40,14 @@ async fn a_looping_kiosk_and_a_greedy_reader_stop_nobody_and_are_named() {
     let top = String::from_utf8_lossy(&top.stdout);
     let busiest = top.lines().find(|line| line.starts_with("caller "));
     assert!(busiest.is_some_and(|line| line.starts_with("caller kiosk/hall-tikhaya ")), "{top}");
+
+    let list = ["--as", "operator", "queue", "list", "--office", OFFICE, "--state", "waiting"];
+    let listed = okno_e2e::members::oknoctl(&cluster, &list).await.done();
+    for runbook in RUNBOOKS {
+        let key =
+            runbook.split_once("select(.").and_then(|(_, rest)| rest.split_once(' ')).expect("a filter").0;
+        assert_eq!(listed["tickets"][0][key], "kiosk/hall-tikhaya", "the runbook selects no ticket");
+    }
 
     // A stock client keeps 100 lists of all those tickets in flight.
     let channel = desk::channel(&cluster.file, cluster.identity("auditor", "revizor"), cluster.entry(1));
@@ -76,4 +88,24 @@ async fn a_looping_kiosk_and_a_greedy_reader_stop_nobody_and_are_named() {
     })
     .await;
     assert!(reason.contains("office tikhaya") && reason.contains("kiosk/hall-tikhaya"), "{reason}");
+}
+
+#[tokio::test]
+async fn a_caller_whose_downloads_stall_leaves_half_of_the_places_to_others() {
+    let cluster = Cluster::start(1).await;
+    let clerk = cluster.officer().client;
+    let large =
+        clerk.upload_file(OFFICE, "large.txt", &b"made up\n".repeat(1_000_000)).await.expect("stored");
+    let channel =
+        desk::channel(&cluster.file, cluster.identity("operator", people::OFFICER), cluster.entry(1));
+    let (mut files, mut stalled) = (FileServiceClient::new(channel), Vec::new());
+    let request = proto::GetFileContentRequest { id: large.id, ..Default::default() };
+    for _ in 0..200 {
+        stalled.extend(files.get_file_content(request.clone()).await.ok());
+    }
+    assert_eq!(stalled.len(), 128);
+
+    let portal = cluster.desk("portal", "region").client;
+    let small = portal.upload_file("", "small.txt", b"made up").await.expect("stored");
+    assert_eq!(portal.download_file(&small.id).await.expect("served").1, b"made up");
 }

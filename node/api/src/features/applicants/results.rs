@@ -77,7 +77,7 @@ async fn archive(backend: &Arc<NodeBackend>, files: &[&FileRef]) -> Result<Vec<u
     for (number, file) in (1..).zip(files) {
         let info = backend.file_info(&file.id.0).map_err(|error| backend.storage_failure(error))?;
         let info = info.ok_or_else(|| Failure::Refused(refuse(RESULT_NOT_ELECTRONIC)))?;
-        let bytes = RangeReader::new(backend.shared(), info, 0, 0)?.read_all().await?;
+        let bytes = RangeReader::new(backend.shared(), "applicants", info, 0, 0)?.read_all().await?;
         let mut name = file.name.clone();
         while name.trim_matches('.').is_empty() || !names.insert(name.to_lowercase()) {
             name = format!("{number}-{name}");

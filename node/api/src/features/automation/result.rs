@@ -39,7 +39,7 @@ impl Worker {
             .filter(|info| info.file.size <= FILE_BYTES_MAX);
         let info =
             info.ok_or_else(|| Halt::Officer("Файл ответа слишком велик или уже удалён".to_owned()))?;
-        Ok((info.file.clone(), RangeReader::new(backend, info, 0, 0)?.read_all().await?))
+        Ok((info.file.clone(), RangeReader::new(backend, "automation", info, 0, 0)?.read_all().await?))
     }
 
     async fn store(&self, office: &str, name: &str, media: Media, bytes: Vec<u8>) -> Result<FileRef, Halt> {

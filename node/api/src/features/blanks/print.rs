@@ -76,7 +76,7 @@ impl Call {
             })
             .collect();
         let number = case.number.clone();
-        let html = self.form_renderer.run(move || pages::sheet(&pages, &number)).await?;
+        let html = self.run_template(move || pages::sheet(&pages, &number)).await?;
         let html = html.map_err(|error| template_invalid(&error))?;
         Ok((Rendered { html, version: blank.number, of_service: true }, file.id))
     }

@@ -150,7 +150,7 @@ async fn cached(
         let until = Instant::now() + (begun.elapsed() * CACHE_TTL_FACTOR).clamp(CACHE_TTL.0, CACHE_TTL.1);
         Ok(cache.insert(Arc::new(CachedWarnings { at_ms, until, warnings })).clone())
     };
-    backend.reports.run(work).await
+    backend.reports.run("early-warnings", work).await
 }
 
 fn queue_warnings(backend: &Backend, scope: &Scope) -> Result<Vec<EarlyWarning>> {

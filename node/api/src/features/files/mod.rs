@@ -122,7 +122,13 @@ async fn get_file_content(
         }
     };
     let (file, id) = (Some(file_ref(&known.file)), known.file.id);
-    let content = RangeReader::new(call.backend.clone(), known, message.offset, message.length)?;
+    let content = RangeReader::new(
+        call.backend.clone(),
+        &call.caller().principal,
+        known,
+        message.offset,
+        message.length,
+    )?;
     call.record_file_read(id)?;
     // One slot is reserved for the error that explains why a stream was cut off.
     let (to, stream) = mpsc::channel(3);

@@ -105,7 +105,7 @@ impl Call {
     async fn preview_template(&self, form: Form, saved: &[u8]) -> Result<(String, String)> {
         self.expect_administrator()?;
         let text = template_from(saved)?;
-        let preview = self.form_renderer.run(move || form.preview(&text).map(|sheet| (text, sheet))).await?;
+        let preview = self.run_template(move || form.preview(&text).map(|sheet| (text, sheet))).await?;
         preview.map_err(|error| template_invalid(&error))
     }
 

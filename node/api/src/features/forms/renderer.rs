@@ -17,10 +17,10 @@ use okno_domain::{
     form::{self, Version, form_ref},
     level,
 };
+use okno_infra::shares::Turns;
 use okno_templates::{Form, pages, render_html};
 use serde::Serialize;
 use std::{sync::Arc, time::Duration};
-use tokio::sync::Semaphore;
 
 /// The maximum number of sheets rendered at once. Each may use 16 MB, and a core for tens of milliseconds.
 const RENDERING_MAX: usize = 2;
@@ -29,7 +29,7 @@ const SLOT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Runs form templates with bounded concurrency, and holds the status page address that is printed on forms.
 pub struct FormRenderer {
-    slots: Arc<Semaphore>,
+    turns: Turns,
     /// The URL at which applicants check the status of their cases. It is empty if the node knows no web
     /// address.
     status_address: ArcSwap<String>,
@@ -40,7 +40,8 @@ impl FormRenderer {
     /// status page.
     pub fn new(addresses: &[String]) -> Self {
         Self {
-            slots: Arc::new(Semaphore::new(RENDERING_MAX)),
+            // The door bounds the calls that wait.
+            turns: Turns::new(RENDERING_MAX, usize::MAX),
             status_address: ArcSwap::from_pointee(
                 addresses.first().map(|address| format!("{address}/status")).unwrap_or_default(),
             ),
@@ -54,20 +55,6 @@ impl FormRenderer {
     /// Sets the status page address. An office server receives it from the cluster.
     pub fn set_status_address(&self, address: String) {
         self.status_address.store(Arc::new(address));
-    }
-
-    /// Runs template work on a blocking thread, once a rendering slot is free.
-    pub async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T> {
-        let permit = tokio::time::timeout(SLOT_TIMEOUT, self.slots.clone().acquire_owned()).await;
-        let Ok(Ok(permit)) = permit else {
-            return Err(Failure::exhausted("OVERLOADED", "too many forms are being printed"));
-        };
-        let done = tokio::task::spawn_blocking(move || {
-            // The work holds the permit, because it keeps using a core even if the caller disconnects.
-            let _turn = permit;
-            work()
-        });
-        done.await.map_err(|error| Failure::Internal { detail: format!("rendering a form: {error}") })
     }
 }
 
@@ -119,6 +106,25 @@ impl Backend {
         }
         Ok(found)
     }
+}
+
+impl Call {
+    /// Runs template work on a blocking thread, once it is the caller's turn.
+    pub async fn run_template<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T> {
+        let turn = self.form_renderer.turns.take(&self.caller().principal);
+        let Ok(Some(turn)) = tokio::time::timeout(SLOT_TIMEOUT, turn).await else {
+            return Err(Failure::exhausted("OVERLOADED", "too many forms are being printed"));
+        };
+        let done = tokio::task::spawn_blocking(move || {
+            // The work holds the turn, because it keeps using a core even if the caller disconnects.
+            let _turn = turn;
+            work()
+        });
+        done.await.map_err(|error| Failure::Internal { detail: format!("rendering a form: {error}") })
+    }
 
     /// Renders a form with the template in force on this node, without storing it. Works at any feature
     /// level. `data` is the form's struct from `okno_templates::data`.
@@ -145,11 +151,9 @@ impl Backend {
             }
             render_html(form.shipped(), &data).map(|html| Rendered { html, version: 0, of_service: false })
         };
-        self.form_renderer.run(render).await?.map_err(|error| template_invalid(&error))
+        self.run_template(render).await?.map_err(|error| template_invalid(&error))
     }
-}
 
-impl Call {
     /// Stores a sheet as a file that the office's officers may read. Requires feature level 6.
     pub async fn store_sheet(&self, office: &str, form: Form, html: &str) -> Result<FileRef> {
         self.require_level(level::DOCUMENTS).await?;

@@ -102,7 +102,7 @@ async fn load_notice_rules(
     // The leader may run the previous release, which does not support notices by telephone.
     call.require_level(rules.level()).await?;
     let to_check = Arc::clone(&rules);
-    let examples = call.form_renderer.run(move || convert::examples(&to_check)).await??;
+    let examples = call.run_template(move || convert::examples(&to_check)).await??;
     let missing_channels = call.missing_channels(&rules)?;
     if message.dry_run {
         return Ok(v1::LoadNoticeRulesResponse { meta: None, changed: false, examples, missing_channels });

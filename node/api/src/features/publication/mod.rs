@@ -127,7 +127,7 @@ async fn measures(backend: &NodeBackend, month: &str) -> Result<Vec<v1::Publishe
         });
         Ok([published("", "", &table.total.cells, month_over)].into_iter().chain(offices).collect())
     };
-    backend.reports.run(count).await
+    backend.reports.run("publication", count).await
 }
 
 /// Registers the handlers of `okno.v1.PublicationService`.

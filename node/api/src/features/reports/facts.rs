@@ -6,8 +6,11 @@
 
 use crate::failure::Failure;
 use okno_domain::entity::EntityRef;
-use okno_infra::alarms::{Alarms, Duty, Outcome};
-use okno_infra::error_chain;
+use okno_infra::{
+    alarms::{Alarms, Duty, Outcome},
+    error_chain,
+    shares::Turns,
+};
 use okno_reports::{
     Error, Store, View,
     extract::{Entry, Extractor, JournalHistory},
@@ -27,7 +30,7 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::{
-    sync::{Semaphore, oneshot, watch},
+    sync::{oneshot, watch},
     time::timeout,
 };
 use tokio_util::sync::CancellationToken;
@@ -65,8 +68,8 @@ section! {
         keep: bool = true;
         /// The number of reports computed at once, each on a low-priority thread.
         at_once: usize = 2, between(1, 64);
-        /// The number of reports that may wait to be computed. Further requests are rejected and can be
-        /// retried.
+        /// The number of one caller's reports that may wait to be computed, and half of the number for all callers.
+        /// Further requests are rejected and can be retried.
         waiting_max: usize = 32, between(1, 1_000);
     }
 }
@@ -77,8 +80,7 @@ pub struct ReportFacts {
     /// The latest view of the facts, or `None` while there are no trustworthy facts.
     views: watch::Sender<Option<View>>,
     thread: Mutex<Option<JoinHandle<()>>>,
-    slots: Arc<Semaphore>,
-    waiting: Semaphore,
+    turns: Turns,
 }
 
 impl ReportFacts {
@@ -88,8 +90,7 @@ impl ReportFacts {
             keep: settings.keep,
             views: watch::Sender::new(None),
             thread: Mutex::new(None),
-            slots: Arc::new(Semaphore::new(settings.at_once)),
-            waiting: Semaphore::new(settings.waiting_max),
+            turns: Turns::new(settings.at_once, settings.waiting_max),
         }
     }
 
@@ -136,17 +137,15 @@ impl ReportFacts {
         })
     }
 
-    /// Runs work that reads facts or the journal on a low-priority thread, once a slot is free.
+    /// Runs work that reads facts or the journal on a low-priority thread, once it is the turn of `holder`, who is a
+    /// caller or a task of the node.
     pub async fn run<T: Send + 'static>(
         &self,
+        holder: &str,
         work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
     ) -> Result<T, Failure> {
         let busy = || Failure::exhausted("REPORTS_BUSY", "the node computes as many reports as it may");
-        let slot = {
-            let _place = self.waiting.try_acquire().map_err(|_| busy())?;
-            let slot = timeout(WAIT_MAX, Arc::clone(&self.slots).acquire_owned()).await;
-            slot.ok().and_then(Result::ok).ok_or_else(busy)?
-        };
+        let slot = timeout(WAIT_MAX, self.turns.take(holder)).await.ok().flatten().ok_or_else(busy)?;
         let (done, outcome) = oneshot::channel();
         // Use a new thread, because a lowered priority cannot be raised again. The thread holds the slot even
         // if the caller disconnects.

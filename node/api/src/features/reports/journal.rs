@@ -23,7 +23,7 @@ pub async fn check(call: NodeRead, message: v1::CheckFiguresRequest) -> Result<v
     let checked = position(call.page(0, (1, 1), &filter, &message.page_token)?.after.as_deref())?;
     let view = call.node.reports.view(call.node.cluster.applied_index()).await?;
     let (reader, end) = (call.node.cluster.state(), view.index());
-    let compared = call.node.reports.run(move || {
+    let compared = call.node.reports.run(&call.caller().principal, move || {
         let journal = Journal::of(&reader)?;
         // A fact is never recorded before its day, but may be recorded long after it. So read from the
         // period's start to the journal's end.
@@ -77,7 +77,7 @@ pub async fn lines(
     let after = position(call.page(0, (1, 1), &[], &message.page_token)?.after.as_deref())?;
     let call = call.read_barrier(message.read.as_ref()).await?;
     let reader = call.node.cluster.state();
-    let read = call.node.reports.run(move || {
+    let read = call.node.reports.run(&call.caller().principal, move || {
         let (journal, began) = (Journal::of(&reader)?, Instant::now());
         let (mut through, mut lines, mut bytes) = (after.unwrap_or(0), Vec::new(), 0);
         while through < journal.0.applied_index && began.elapsed() < READ_BUDGET && bytes < BYTES_MAX {

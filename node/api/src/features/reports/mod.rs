@@ -84,7 +84,7 @@ impl NodeCall {
         let view = self.node.reports.view(self.node.cluster.applied_index()).await?;
         let meta = self.read_meta_at(view.index());
         let caller = self.caller().clone();
-        let result = self.node.reports.run(move || {
+        let result = self.node.reports.run(&self.caller().principal, move || {
             let resolved = ResolvedQuery::new(query, period, &reporting, &world, visibility, Some(&view))?;
             query::expect_ratings_visible(
                 caller.kind,

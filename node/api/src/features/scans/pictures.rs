@@ -5,7 +5,6 @@
 //! and a retry joins the running job.
 
 use crate::{
-    backend::Backend,
     blobs::scan_failure,
     call::{Call, ReadCall},
     failure::{Failure, Result},
@@ -17,20 +16,19 @@ use futures::{
     future::{BoxFuture, Shared},
 };
 use okno_domain::file::{FileId, FileRef, Media};
+use okno_infra::shares::{Turn, Turns};
 use okno_proto::v1::{self};
 use okno_scans::{Extras, LaterChange, Page, Size};
 use parking_lot::Mutex;
 use std::{
     collections::VecDeque,
-    sync::Arc,
     time::{Duration, Instant},
 };
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The maximum number of jobs running at once. The scan worker's other slots are for uploads.
 const RUNNING_MAX: usize = 2;
-/// The maximum number of running or waiting jobs of one kind. A browser requests six images at a time.
-const OPEN_MAX: usize = 64;
+/// The maximum number of waiting jobs. A browser requests six images at a time.
+const WAITING_MAX: usize = 128;
 /// The maximum number and total size of cached results. Browsers may not cache the images, and request them
 /// again after every page rotation.
 const CACHED_MAX: usize = 512;
@@ -55,15 +53,12 @@ impl<K: PartialEq, T: Clone + Send + Sync + 'static> Jobs<K, T> {
         key: K,
         weight: impl Fn(&T) -> usize,
         work: impl Future<Output = Result<T>> + Send + 'static,
-    ) -> Result<Job<T>> {
+    ) -> Job<T> {
         let mut jobs = self.0.lock();
-        let (mut open, mut cached, mut bytes) = (0, 0, 0);
+        let (mut cached, mut bytes) = (0, 0);
         for slot in (0..jobs.len()).rev() {
             let stays = match jobs[slot].1.peek().map(|result| result.as_ref().ok().map(&weight)) {
-                None => {
-                    open += 1;
-                    true
-                }
+                None => true,
                 Some(None) => false,
                 Some(Some(weight)) => {
                     (cached, bytes) = (cached + 1, bytes + weight);
@@ -75,15 +70,12 @@ impl<K: PartialEq, T: Clone + Send + Sync + 'static> Jobs<K, T> {
             }
         }
         if let Some((_, job, _)) = jobs.iter().find(|(known, ..)| *known == key) {
-            return Ok(job.clone());
-        }
-        if open >= OPEN_MAX {
-            return Err(scan_failure(okno_scans::Error::Busy));
+            return job.clone();
         }
         let job = work.boxed().shared();
         tokio::spawn(job.clone());
         jobs.push_back((key, job.clone(), Instant::now()));
-        Ok(job)
+        job
     }
 }
 
@@ -92,7 +84,7 @@ type Composition = (String, String, Vec<(FileId, u32, u8)>);
 
 /// Runs and caches this node's page rendering and PDF composition jobs.
 pub struct PageRenderer {
-    running: Arc<Semaphore>,
+    turns: Turns,
     pictures: Jobs<(FileId, u32, u8, Size), Bytes>,
     blank_checks: Jobs<(FileId, u32), bool>,
     documents: Jobs<Composition, FileRef>,
@@ -102,7 +94,7 @@ pub struct PageRenderer {
 impl Default for PageRenderer {
     fn default() -> Self {
         Self {
-            running: Arc::new(Semaphore::new(RUNNING_MAX)),
+            turns: Turns::new(RUNNING_MAX, WAITING_MAX),
             pictures: Jobs(Mutex::default()),
             blank_checks: Jobs(Mutex::default()),
             documents: Jobs(Mutex::default()),
@@ -111,24 +103,20 @@ impl Default for PageRenderer {
     }
 }
 
-impl PageRenderer {
-    /// Waits for a job slot without occupying a thread. Gives up after a minute, when no caller is waiting
-    /// any more.
-    async fn slot(&self) -> Result<OwnedSemaphorePermit> {
-        let slot = tokio::time::timeout(Duration::from_secs(60), self.running.clone().acquire_owned()).await;
-        slot.ok().and_then(Result::ok).ok_or_else(|| scan_failure(okno_scans::Error::Busy))
+impl Call {
+    /// Waits for the caller's turn without occupying a thread. Gives up after a minute, when nobody is waiting any more.
+    async fn page_turn(&self) -> Result<Turn> {
+        let turn = self.page_renderer.turns.take(&self.caller().principal);
+        let turn = tokio::time::timeout(Duration::from_secs(60), turn).await;
+        turn.ok().flatten().ok_or_else(|| scan_failure(okno_scans::Error::Busy))
     }
-}
 
-impl Backend {
     /// Compares a PDF's pages with those of its earlier versions, each given by its length in bytes.
     pub(crate) async fn later_changes(&self, pdf: Vec<u8>, lengths: Vec<usize>) -> Result<Vec<LaterChange>> {
-        let (_place, worker) = (self.page_renderer.slot().await?, self.files.worker.clone());
+        let (_place, worker) = (self.page_turn().await?, self.files.worker.clone());
         self.files.blocking(move || worker.later_changes(&pdf[..], lengths)).await?.map_err(scan_failure)
     }
-}
 
-impl Call {
     /// Composes pages into one PDF and stores it. Each page is a file, a page number from 1, and clockwise
     /// quarter turns. Fails unless the caller may read every file.
     pub async fn compose_pages(
@@ -151,7 +139,7 @@ impl Call {
         let (job, office, name) = (self.with_timeout(JOB_TIMEOUT), office.to_owned(), name.to_owned());
         let key = (office.clone(), name.clone(), page_keys);
         let work = async move {
-            let _place = job.page_renderer.slot().await?;
+            let _place = job.page_turn().await?;
             let mut readers = Vec::new();
             for id in ids {
                 readers.push(job.read_file(id).await?.1);
@@ -164,13 +152,13 @@ impl Call {
         };
         self.page_renderer
             .documents
-            .join(key, |file| file.pages as usize * size_of::<(FileId, u32, u8)>(), work)?
+            .join(key, |file| file.pages as usize * size_of::<(FileId, u32, u8)>(), work)
             .await
     }
 
     /// Returns the byte ranges of the signatures inside a PDF that the caller may read.
     pub(crate) async fn signed_ranges(&self, id: FileId) -> Result<Vec<Vec<i64>>> {
-        let _place = self.page_renderer.slot().await?;
+        let _place = self.page_turn().await?;
         let (worker, (_, reader)) = (self.files.worker.clone(), self.read_file(id).await?);
         self.files.blocking(move || worker.signed_ranges(reader)).await?.map_err(scan_failure)
     }
@@ -179,11 +167,11 @@ impl Call {
     pub async fn extras_of(&self, id: FileId) -> Result<v1::FileExtras> {
         let own = self.with_timeout(JOB_TIMEOUT);
         let work = async move {
-            let _place = own.page_renderer.slot().await?;
+            let _place = own.page_turn().await?;
             let (worker, (_, reader)) = (own.files.worker.clone(), own.read_file(id).await?);
             own.files.blocking(move || worker.extras(reader)).await?.map_err(scan_failure)
         };
-        let extras = self.page_renderer.extras.join(id, |_| size_of::<Extras>(), work)?.await?;
+        let extras = self.page_renderer.extras.join(id, |_| size_of::<Extras>(), work).await?;
         Ok(v1::FileExtras { has_signature: extras.is_signed, attachments: extras.attachments })
     }
 }
@@ -220,7 +208,7 @@ async fn get_picture(call: ReadCall, message: v1::GetPictureRequest) -> Result<v
     };
     let own = call.clone();
     let work = async move {
-        let _place = own.page_renderer.slot().await?;
+        let _place = own.page_turn().await?;
         let (worker, (_, reader)) = (
             own.files.worker.for_counts(vec![file.pages]),
             own.with_timeout(JOB_TIMEOUT).read_file(id).await?,
@@ -228,7 +216,7 @@ async fn get_picture(call: ReadCall, message: v1::GetPictureRequest) -> Result<v
         let drawn = own.files.blocking(move || worker.draw(reader, page, turn, size)).await?;
         drawn.map(Bytes::from).map_err(scan_failure)
     };
-    let job = call.page_renderer.pictures.join((id, page, turn, size), Bytes::len, work)?;
+    let job = call.page_renderer.pictures.join((id, page, turn, size), Bytes::len, work);
     Ok(v1::GetPictureResponse { jpeg: job.await?, meta: call.read_meta(), blank: false })
 }
 
@@ -236,9 +224,9 @@ async fn get_picture(call: ReadCall, message: v1::GetPictureRequest) -> Result<v
 async fn is_blank(call: &Call, file: &FileRef, page: u32) -> Result<bool> {
     let (own, id, pages) = (call.with_timeout(JOB_TIMEOUT), file.id, file.pages);
     let work = async move {
-        let _place = own.page_renderer.slot().await?;
+        let _place = own.page_turn().await?;
         let (worker, (_, reader)) = (own.files.worker.for_counts(vec![pages]), own.read_file(id).await?);
         own.files.blocking(move || worker.is_empty(reader, page)).await?.map_err(scan_failure)
     };
-    call.page_renderer.blank_checks.join((id, page), |_| 0, work)?.await
+    call.page_renderer.blank_checks.join((id, page), |_| 0, work).await
 }

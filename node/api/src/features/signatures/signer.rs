@@ -237,7 +237,7 @@ impl Call {
         };
         let known = self.file_readable(id).await?;
         let (size, (mut to, from)) = (known.file.size, tokio::io::duplex(256 * 1024));
-        let mut content = RangeReader::new(self.backend.clone(), known, 0, 0)?;
+        let mut content = RangeReader::new(self.backend.clone(), &self.caller().principal, known, 0, 0)?;
         let feed = async move {
             while let Some(piece) = content.next().await? {
                 if to.write_all(&piece).await.is_err() {

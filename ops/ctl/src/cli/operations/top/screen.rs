@@ -261,6 +261,11 @@ mod tests {
                 severity: "warning".into(),
                 reason: "mains lost".into(),
             }],
+            callers: vec![super::super::model::CallerRow {
+                caller: "portal/region".into(),
+                calls_per_second: 7_000.4,
+                turned_away_per_second: 5_400.0,
+            }],
         };
         let text = render(&view, 140);
         for expected in [
@@ -273,6 +278,7 @@ mod tests {
             "BATT 73%",
             "b:7400: cannot be reached",
             "node 1  ON_BATTERY  mains lost",
+            "caller portal/region  7000 calls/s  5400 turned away/s",
             "q ends   every 1s   cluster kuzbass",
         ] {
             assert!(text.contains(expected), "{expected:?} is missing:\n{text}");
