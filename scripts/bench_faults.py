@@ -61,7 +61,7 @@ def fresh_okno(binaries: Path, folder: Path, pristine: Path) -> Iterator[Members
     try:
         for node in nodes:
             # The node inherits that SIGXFSZ is ignored, so a file limit is a write error for it.
-            command = [binaries / "okno", "serve", "--config", node["settings"]]
+            command = [str(binaries / "okno"), "serve", "--config", node["settings"]]
             processes.append(subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, restore_signals=False))
         until = time.monotonic() + READY_SECONDS
         while any(read_url(f"http://{node['health']}/readyz") is None for node in nodes):
