@@ -25,6 +25,8 @@ use std::sync::Arc;
 /// The maximum number of external events per office and day: 1,000 visitors with a dozen each. It bounds
 /// memory, which holds up to five days' events until the nightly sweep removes the oldest.
 pub const EXTERNAL_EVENTS_PER_DAY_MAX: usize = 20_000;
+/// The further events for systems that have reported fewer than this many today, so that one which loops stops no other.
+const EXTERNAL_EVENTS_RESERVE: usize = EXTERNAL_EVENTS_PER_DAY_MAX / 2;
 /// The number of past days whose events are accepted. It covers an outage from Friday to Monday.
 pub(super) const LATE_DAYS: i32 = 3;
 /// How far an external system's clock may differ from the cluster's.
@@ -208,6 +210,19 @@ impl Queue {
         seen_on(today).or_else(|| seen_on(plus_days(today, -1))).map(|seen| seen.happened_ms)
     }
 
+    fn has_room_for_event(&self, system: &str, day: Date) -> bool {
+        if self.seen.len() < EXTERNAL_EVENTS_PER_DAY_MAX {
+            return true;
+        }
+        let of_today = || self.seen.range(seen_prefix(day)..).map(|(_, seen)| seen);
+        let all = of_today().count();
+        if all < EXTERNAL_EVENTS_PER_DAY_MAX {
+            return true;
+        }
+        all < EXTERNAL_EVENTS_PER_DAY_MAX + EXTERNAL_EVENTS_RESERVE
+            && of_today().filter(|seen| seen.system == system).count() < EXTERNAL_EVENTS_RESERVE
+    }
+
     pub(super) fn take_external(
         &self,
         event: &ExternalEvent,
@@ -239,8 +254,7 @@ impl Queue {
             let ticket = seen.ticket.as_ref().and_then(|name| self.tickets.get(name)).cloned();
             return Ok(self.draft(at).done(Reply::Outside(ticket)));
         }
-        let of_today = || self.seen.range(seen_prefix(at.day)..).count();
-        if self.seen.len() >= EXTERNAL_EVENTS_PER_DAY_MAX && of_today() >= EXTERNAL_EVENTS_PER_DAY_MAX {
+        if !self.has_room_for_event(&event.system, at.day) {
             return Err(
                 refuse(OUTSIDE_LIMIT).with("events", format!("at most {EXTERNAL_EVENTS_PER_DAY_MAX}"))
             );
