@@ -75,7 +75,8 @@ mod planted {
             | Mutant::ReadyWithoutRead
             | Mutant::ReadyWhileBehind
             | Mutant::GateIgnoresLinks => config.kinds = [Kind::Lasting].into(),
-            Mutant::SkipRanking
+            Mutant::KeepSuspicion
+            | Mutant::SkipRanking
             | Mutant::RankForever
             | Mutant::ForceCampaign
             | Mutant::GoneBeforeMessages

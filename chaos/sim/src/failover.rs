@@ -29,6 +29,8 @@ enum Fault {
     Quarantine,
     /// Too few followers for a quorum suspect a sound leader, again and again.
     Suspicion,
+    /// Each follower in turn is refused by a sound leader and reaches it again, while the leader's own links stay half open.
+    Resets,
     /// The leader crashes, and the best of four survivors is heard but hears nothing.
     DeafCandidate,
     Freeze,
@@ -53,7 +55,7 @@ pub fn is_selected(config: &Config) -> bool {
 pub fn run(config: &Config) -> World {
     let mut rng = stream(config.seed, 74);
     let nodes = config.nodes.filter(|nodes| *nodes >= 3).unwrap_or(if rng.gen_bool(0.4) { 5 } else { 3 });
-    let rarer = if nodes == 5 { Fault::DeafCandidate } else { Fault::Crash };
+    let rarer = if nodes == 5 { Fault::DeafCandidate } else { Fault::Resets };
     let of_evidence = [Fault::Crash, Fault::Quarantine, Fault::Suspicion, rarer];
     let of_silence = [Fault::Freeze, Fault::SlowSync, Fault::HostPause, Fault::Stutter];
     let fault = [of_evidence, of_evidence, of_silence][rng.gen_range(0..3)][rng.gen_range(0..4)];
@@ -97,6 +99,17 @@ impl Trial {
                         .for_each(|node| self.world.w.gone(*node, leader, self.rng.gen_range(1..2_000)));
                     self.load();
                 }
+                self.expect_service(&others, timeouts_us)?;
+                return self.expect_term(term);
+            }
+            Fault::Resets => {
+                for node in &others {
+                    self.world.w.net.link(leader, *node).cut = Some(self.world.w.now);
+                    self.world.w.gone(*node, leader, 5_000);
+                    self.world.w.connected(*node, leader, 100_000);
+                    self.world.pass(150_000);
+                }
+                self.world.w.net.heal();
                 self.expect_service(&others, timeouts_us)?;
                 return self.expect_term(term);
             }

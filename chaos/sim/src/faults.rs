@@ -276,6 +276,9 @@ impl World {
                 let nodes = Vec::from_iter(self.running().filter(|node| *node != suspect && r.gen_bool(0.5)));
                 for node in &nodes {
                     self.w.gone(*node, suspect, r.gen_range(1..20 * MS));
+                    if r.gen_bool(0.5) {
+                        self.w.connected(*node, suspect, r.gen_range(1..40 * MS));
+                    }
                 }
                 (!nodes.is_empty()).then(|| format!("{} nodes suspect n{}", nodes.len(), suspect + 1))
             }

@@ -440,6 +440,13 @@ impl Core {
         }
     }
 
+    /// Lets `peer` answer a new dial of `node` in `after_us`.
+    pub fn connected(&mut self, node: usize, peer: usize, after_us: u64) {
+        if let Some(boot) = self.boots[node] {
+            self.at_node(node, boot, after_us, SimEvent::Connected(peer));
+        }
+    }
+
     /// Lets `node` find the port of the `ended` process closed. That needs both directions of their link, and in a run with
     /// faults it may come late or never.
     pub fn finds_port_closed(&mut self, node: usize, ended: usize) {

@@ -45,6 +45,8 @@ pub enum SimEvent {
     Unreachable(usize),
     /// This node's stream has ended, and its port refuses connections.
     Gone(usize),
+    /// This node has answered a new dial.
+    Connected(usize),
     /// A forwarded call has waited long enough for this leader's readiness.
     ReceivedEarly(u64),
     /// A command has waited long enough for a place at the leader.
@@ -96,6 +98,7 @@ impl SimEvent {
             Self::ReceivedEarly(_) => 25,
             Self::Patience(_) => 26,
             Self::Pulse => 27,
+            Self::Connected(_) => 28,
         }
     }
 }

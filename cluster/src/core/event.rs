@@ -91,6 +91,8 @@ pub enum Event {
     },
     /// Messages to this peer were lost.
     Unreachable(NodeId),
+    /// This peer has answered a new dial, so its process runs.
+    Connected(NodeId),
     /// This peer's process has ended, or has closed itself. The event follows that peer's last message. It may be wrong.
     Gone(NodeId),
     /// The founders' incarnations are recorded in `identity`, so the node may vote and campaign.

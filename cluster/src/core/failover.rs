@@ -2,7 +2,7 @@
 //!
 //! A follower whose leader is gone forgets that leader, keeps its term and vote, and asks for pre-votes. This is safe, because
 //! no read depends on a lease. A mistake costs no term, because a quorum must forget independently, and the next heartbeat
-//! undoes it. A member of an earlier release does not forget, so beside it the timeouts apply.
+//! or a new link undoes it. A member of an earlier release does not forget, so beside it the timeouts apply.
 //!
 //! The followers learn of a death at the same moment, and raft-rs would grant them each other's pre-votes, so that the vote
 //! splits. For a short time, each node therefore supports only the best candidate that it knows. Afterwards plain Raft
@@ -34,6 +34,8 @@ pub struct Failover {
 struct EarlyElection {
     /// The term without a leader.
     term: u64,
+    /// The leader that this node has forgotten. A starting node has none.
+    forgotten: Option<NodeId>,
     /// The best candidate so far, which may be this node.
     best: Option<Rank>,
     ranked_until_ms: u64,
@@ -56,17 +58,31 @@ impl Driver {
     pub(super) fn on_gone(&mut self, node: NodeId) {
         if self.node.raft.state == StateRole::Follower && self.leader() == Some(node) {
             self.node.raft.leader_id = INVALID_ID;
-            self.begin_early_election();
+            self.begin_early_election(Some(node));
         }
     }
 
-    fn begin_early_election(&mut self) {
+    /// Takes back a suspicion that a new link disproves. The leader's own link to this node can stay half open for another
+    /// second, and a fault on the other follower's link in that time would cost a term.
+    pub(super) fn on_connected(&mut self, node: NodeId) {
+        // If this node leads, the peer may be the one that has a suspicion.
+        self.node.ping();
+        if mutants::is(Mutant::KeepSuspicion) {
+            return;
+        }
+        self.end_early_election_if_decided();
+        if let Some(election) = self.failover.election.take_if(|election| election.forgotten == Some(node)) {
+            self.node.raft.become_follower(election.term, node);
+        }
+    }
+
+    fn begin_early_election(&mut self, forgotten: Option<NodeId>) {
         let (term, ranked_ms) = (self.term(), ms(self.limits().ranking));
         let best = self.ask_for_pre_votes();
         let later_half = (ranked_ms as usize / 2, ranked_ms as usize);
         let retry_ms = election_timeout(self.seed(), self.id, term, later_half) as u64;
         let (ranked_until_ms, retry_at_ms) = (self.now_ms + ranked_ms, Some(self.now_ms + retry_ms));
-        self.failover.election = Some(EarlyElection { term, best, ranked_until_ms, retry_at_ms });
+        self.failover.election = Some(EarlyElection { term, forgotten, best, ranked_until_ms, retry_at_ms });
     }
 
     /// Starts or repeats this node's pre-vote, and returns its rank. Returns `None` if it cannot be a candidate.
@@ -144,7 +160,7 @@ impl Driver {
             _ if !has_quorum => Start::Connecting,
             Start::Connecting => Start::Listening(self.now_ms),
             Start::Listening(since_ms) if self.now_ms >= since_ms + ms(self.limits().ranking) => {
-                self.begin_early_election();
+                self.begin_early_election(None);
                 Start::Over
             }
             listening => listening,

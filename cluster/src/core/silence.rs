@@ -65,6 +65,12 @@ impl Silence {
         *slot = (minute, if slot.0 == minute { slot.1.max(gap_ms) } else { gap_ms });
     }
 
+    /// Records that a node has answered a new dial. Its pulses are then missing because its own link is broken too, so it is
+    /// not suspected before the next one has come.
+    pub fn on_connected(&mut self, node: NodeId) {
+        self.pulses.remove(&node);
+    }
+
     /// Returns the silence after which this node suspects its leader, or `None` if it leaves that to the election timers.
     pub fn tolerated_ms(&self, now_ms: u64) -> Option<u64> {
         let recent = self.gaps.iter().filter(|(minute, _)| now_ms / MINUTE_MS < minute + GAP_MINUTES as u64);
@@ -127,6 +133,16 @@ mod tests {
             suspects_after(&mut silence, at_ms)
         });
         assert_eq!(after, [Some(200), None, Some(200)]);
+    }
+
+    #[test]
+    fn a_leader_that_has_answered_a_dial_is_not_suspected_before_its_next_pulse() {
+        let mut silence = Silence::new(Limits::default());
+        silence.on_pulse(2, 3, 0);
+        silence.on_connected(2);
+        assert_eq!(suspects_after(&mut silence, 0), None);
+        silence.on_pulse(2, 3, 1_000);
+        assert_eq!(suspects_after(&mut silence, 1_000), Some(200));
     }
 
     #[test]

@@ -127,11 +127,13 @@ impl Inlet for Hub {
         let _ = self.inbox.push(Event::Unreachable(node));
     }
 
-    fn on_outbound_link(&self, _: NodeId) {
+    fn on_outbound_link(&self, node: NodeId) {
         // A starting node begins its election once it has heard a quorum.
         if let Some(transport) = self.transport.get() {
             transport.gossip(&Hub::gossip(self));
         }
+        self.peers.lock().silence.on_connected(node);
+        self.push(Event::Connected(node));
     }
 
     fn on_inbound_link_ended(self: Arc<Self>, node: NodeId) {

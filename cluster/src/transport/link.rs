@@ -33,6 +33,10 @@ const RETRY_FIRST: Duration = Duration::from_millis(50);
 const RETRY_LAST: Duration = Duration::from_secs(1);
 /// The maximum backoff while the network or a missing process is at fault. Only a peer's own refusal is repeated less often.
 const RETRY_LAST_UNANSWERED: Duration = Duration::from_millis(250);
+/// For this long after a link is lost, a refused dial is repeated after a short pause, which costs no handshake. A follower
+/// forgets its leader until their link is back, so a reset of the other follower's link in that time would cost a term.
+const HURRY_FOR: Duration = Duration::from_secs(1);
+const RETRY_HURRIED: Duration = Duration::from_millis(10);
 
 pub struct Link {
     pub node: NodeId,
@@ -60,6 +64,7 @@ impl Link {
         let mut backoff = Backoff::new(RETRY_FIRST, RETRY_LAST);
         // The last error logged for each address, to avoid repeating it while they are tried in turn.
         let mut logged = BTreeMap::new();
+        let mut lost_at = None;
         for number in 1.. {
             let began = Instant::now();
             let address = self.addresses.current();
@@ -76,6 +81,7 @@ impl Link {
             if was_up {
                 tracing::warn!(node = self.node, %why, "link to peer lost");
                 logged.clear();
+                lost_at = Some(Instant::now());
             } else {
                 if logged.get(&address) != Some(&why) {
                     tracing::warn!(node = self.node, address, %why, "no link to peer");
@@ -83,10 +89,16 @@ impl Link {
                 }
                 self.addresses.mark_failed(&address);
             }
-            if began.elapsed() > self.inlet.limits().link {
+            if began.elapsed() > if was_up { RETRY_FIRST } else { self.inlet.limits().link } {
                 backoff.reset();
             }
-            let longest = if was_up || is_port_closed { RETRY_LAST_UNANSWERED } else { RETRY_LAST };
+            let longest = if is_port_closed && lost_at.is_some_and(|at| at.elapsed() < HURRY_FOR) {
+                RETRY_HURRIED
+            } else if was_up || is_port_closed {
+                RETRY_LAST_UNANSWERED
+            } else {
+                RETRY_LAST
+            };
             let retry = backoff.next_delay().min(longest);
             let jitter = retry.mul_f64(system::jitter() / 2.0);
             // Either end of the pause leads to the next dial.

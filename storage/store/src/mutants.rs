@@ -70,6 +70,8 @@ pub enum Mutant {
     ReadyWhileBehind,
     /// The restart gate counts ready voters that cannot reach each other (the cluster's health).
     GateIgnoresLinks,
+    /// A follower keeps suspecting a leader that has answered its dial (the cluster's failover).
+    KeepSuspicion,
     /// The candidates of an early election are not ranked (the cluster's failover).
     SkipRanking,
     /// They stay ranked until one has won (the cluster's failover).
@@ -146,6 +148,7 @@ impl Mutant {
         Self::ReadyWithoutRead,
         Self::ReadyWhileBehind,
         Self::GateIgnoresLinks,
+        Self::KeepSuspicion,
         Self::SkipRanking,
         Self::RankForever,
         Self::ForceCampaign,
@@ -199,6 +202,7 @@ impl Mutant {
             Self::ReadyWithoutRead => "ready-without-read",
             Self::ReadyWhileBehind => "ready-while-behind",
             Self::GateIgnoresLinks => "gate-ignores-links",
+            Self::KeepSuspicion => "keep-suspicion",
             Self::SkipRanking => "skip-ranking",
             Self::RankForever => "rank-forever",
             Self::ForceCampaign => "force-campaign",

@@ -507,6 +507,7 @@ impl Process {
             SimEvent::Halt => self.exit(w, ExitKind::Killed, "stopped".into(), true),
             SimEvent::Unreachable(node) => self.unreachable(w, node),
             SimEvent::Gone(node) => self.push(w, Event::Gone(node as u64 + 1)),
+            SimEvent::Connected(node) => self.connected(w, node as u64 + 1),
             SimEvent::ReceivedEarly(own) => return self.end_early_wait(w, own),
             SimEvent::Patience(ticket) => return self.end_patience(w, ticket),
             SimEvent::Pulse => return self.pulse(w),

@@ -173,6 +173,11 @@ impl Process {
         self.forwards_lost(w, node);
     }
 
+    pub(super) fn connected(&mut self, w: &mut Core, node: u64) {
+        self.peers.silence.on_connected(node);
+        self.push(w, Event::Connected(node));
+    }
+
     /// Reports the applied index to the raft thread.
     pub(super) fn report_applied(&mut self, w: &mut Core, index: u64) {
         self.raft.mail.applied(index, self.founded);

@@ -330,6 +330,7 @@ impl Driver {
                 }
             }
             Event::Unreachable(node) => self.node.report_unreachable(node),
+            Event::Connected(node) => self.on_connected(node),
             Event::Gone(node) => self.on_gone(node),
             Event::Pinned => self.pinned = true,
             Event::StopIntake => self.intake_stopped = true,
