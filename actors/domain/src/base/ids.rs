@@ -16,6 +16,14 @@ pub fn derived(request_id: Uuid, n: u32) -> Uuid {
     from_digest(&hash.finalize())
 }
 
+/// Returns the creation time of a UUIDv7 in Unix milliseconds, or `None` for any other UUID version.
+pub fn request_time_ms(id: Uuid) -> Option<i64> {
+    (id.get_version_num() == 7).then(|| {
+        let bytes = id.as_bytes();
+        bytes[..6].iter().fold(0, |ms, byte| ms << 8 | i64::from(*byte))
+    })
+}
+
 /// Returns the id of the case that a request opens. A request is identified by principal and request id
 /// together, so two principals that happen to use the same request id open two cases.
 pub fn case_id(principal: &Principal, request_id: Uuid) -> String {

@@ -48,6 +48,9 @@ pub const RULES: u32 = 10;
 /// The level that adds a case's ledger: its payments, the moves of its papers and the subjects of its requests.
 pub const LEDGERS: u32 = 11;
 
+/// The level at which a draft records how late its last change arrived.
+pub const DRAFT_DELAYS: u32 = 12;
+
 /// Returns true if a cluster at `level` may use a feature that requires `needed`.
 pub const fn allows(level: u32, needed: u32) -> bool {
     needed <= BASE || needed <= level

@@ -166,3 +166,27 @@ fn of_two_texts_of_a_draft_the_later_one_stays() {
         assert_eq!(apart.cluster.replay("dalnyaya", &entry, false).map(|doubt| doubt.stands), Some(false));
     }
 }
+
+#[test]
+fn a_change_of_a_draft_that_the_network_held_back_does_not_beat_later_offline_ones() {
+    let id = draft_id("tikhaya", "приём");
+    let put = |text: &str| draft::Command::Put { text: Content(text.into()), revision: 0 };
+    for late in [put("held back"), draft::Command::Remove] {
+        for (asked_after_ms, expected) in [(0, true), (2 * MINUTE_MS, false)] {
+            let mut world = World::with_server();
+            world.level = okno_domain::level::DRAFT_DELAYS;
+            world.give::<Draft>(&id, &put("first")).unwrap();
+            let mut apart = Partition::of(world);
+            let asked_ms = apart.cluster.now_ms + asked_after_ms;
+            apart.wait(MINUTE_MS);
+            apart.office.give::<Draft>(&id, &put("offline")).unwrap();
+            apart.wait(2 * MINUTE_MS);
+            apart.cluster.requested_ms = Some(asked_ms);
+            apart.cluster.give::<Draft>(&id, &late).unwrap();
+            assert_eq!(apart.conflicts(), []);
+            let text = apart.cluster.drafts[&id].state.head().text.clone();
+            let is_kept = text.is_some_and(|text| apart.cluster.body(&text).unwrap() == "offline".as_bytes());
+            assert_eq!(is_kept, expected, "{late:?}, asked for {asked_after_ms} ms after the cut");
+        }
+    }
+}

@@ -82,6 +82,8 @@ pub struct World {
     timers: BTreeMap<(EntityRef, String), i64>,
     outbox: VecDeque<(EntityRef, Send)>,
     requests: u128,
+    /// If set, the next request has an id from this time.
+    pub requested_ms: Option<i64>,
     /// Each case's place in the order of opening, from 1.
     places: BTreeMap<String, usize>,
     /// The transcript lines produced since they were last read.
@@ -122,6 +124,7 @@ impl World {
             timers: BTreeMap::new(),
             outbox: VecDeque::new(),
             requests: 0,
+            requested_ms: None,
             places: BTreeMap::new(),
             log: Vec::new(),
             queue_events: Vec::new(),
@@ -173,6 +176,9 @@ impl World {
     /// Returns the next request id. The sequence is the same in every run.
     fn request(&mut self) -> Uuid {
         self.requests += 1;
+        if let Some(ms) = self.requested_ms.take() {
+            return uuid::Builder::from_unix_timestamp_millis(ms.unsigned_abs(), &[0; 10]).into_uuid();
+        }
         Uuid::from_u128(self.requests)
     }
 

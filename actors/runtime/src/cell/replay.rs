@@ -9,12 +9,13 @@ use crate::{
     attempts,
     fatal::FatalError,
     load::load_state,
-    shard::{REQUEST_AHEAD_MS, REQUEST_WINDOW_MS, request_time_ms},
+    shard::{REQUEST_AHEAD_MS, REQUEST_WINDOW_MS},
     world::World,
 };
 use okno_domain::{
     entity::{Context, Decision, EntityRef, Fence, Kind, Origin, Send},
     file::{File, Reader},
+    ids::request_time_ms,
     message::Message as DomainMessage,
     office_sync::{Conflict, ConflictKind, Entry, Replay, SyncedEntry, Warning},
     refusal::{ACCESS_DENIED, CASE_NUMBER_TAKEN, refuse},

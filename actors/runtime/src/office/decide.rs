@@ -16,7 +16,6 @@ use crate::{
     cell::{AnyCell, Cell, CellInput, CellOutput},
     codec::{self, RecordKind},
     load::{cell_of, unreadable},
-    shard::request_time_ms,
     sys,
     work::{Work, entity_key, entity_ref},
 };
@@ -27,6 +26,7 @@ use okno_domain::{
     draft::Draft,
     entity::{EntityRef, Kind, Origin},
     file::File,
+    ids::request_time_ms,
     message::Message as DomainMessage,
     number::CaseNumber,
     office_sync::{Decided, DeferredMessage, ENTRY_BYTES_MAX, Entry, OfflineAction, Request},

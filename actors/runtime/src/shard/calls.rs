@@ -17,6 +17,7 @@ use okno_cluster::api::{Lane, NotApplied, Proposal, ProposalOutcome, Unknown};
 use okno_domain::{
     command::Class,
     entity::{Refusal, RefusalClass},
+    ids::request_time_ms,
 };
 use okno_storage::{
     commit::{EntityKey, FenceReason, Record},
@@ -28,14 +29,6 @@ use uuid::Uuid;
 /// The reason code for a request that is older than the deduplication window. Leaders on the previous release
 /// report it as an unknown outcome.
 pub const REQUEST_ID_EXPIRED: &str = "REQUEST_ID_EXPIRED";
-
-/// Returns the creation time of a UUIDv7 in Unix milliseconds, or `None` for any other UUID version.
-pub fn request_time_ms(id: Uuid) -> Option<i64> {
-    (id.get_version_num() == 7).then(|| {
-        let bytes = id.as_bytes();
-        bytes[..6].iter().fold(0, |ms, byte| ms << 8 | i64::from(*byte))
-    })
-}
 
 /// Returns the creation time of a request id, which deduplication needs. Refuses anything but a UUIDv7.
 pub fn check_request_id(id: Uuid) -> Result<i64, Refusal> {

@@ -22,7 +22,7 @@
 //! - Every caller gets exactly one response. Concurrent callers of the same request share one unit of work.
 
 mod calls;
-pub use calls::{REQUEST_ID_EXPIRED, check_request_id, request_time_ms};
+pub use calls::{REQUEST_ID_EXPIRED, check_request_id};
 mod lifecycle;
 mod turn;
 pub use turn::{Host, turn};

@@ -161,7 +161,10 @@ pub fn committed(ledger: &mut Ledger, commit: &Commit) -> Result<(), CodecError>
         })),
         Kind::Draft => markers.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
             draft::Event::Put { text } => Some(hex::encode(text.sha256)),
-            draft::Event::Removed | draft::Event::Counted | draft::Event::Open(_) => None,
+            draft::Event::Removed
+            | draft::Event::Counted
+            | draft::Event::Open(_)
+            | draft::Event::Delayed(_) => None,
         })),
         Kind::Account => markers.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
             account::Event::SignedIn { session, .. } => Some(session.id.clone()),

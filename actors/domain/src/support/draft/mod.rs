@@ -20,6 +20,7 @@ use crate::{
     },
     erasure,
     exchange::{BODY_BYTES_MAX, BodyRef, Content, sha256},
+    ids::request_time_ms,
     level,
     method::Method,
     refusal::{BODY_TOO_LARGE, DRAFT_CHANGED, QUOTA_EXCEEDED, TIMER_UNKNOWN, refuse},
@@ -91,6 +92,10 @@ pub struct Root {
     /// True while the draft is in the index of unfinished work.
     #[serde(with = "Since::<11>")]
     pub open: bool,
+    /// How long before `changed_ms` the last change was requested. A network can hold a save back until later ones have been
+    /// made offline.
+    #[serde(with = "Since::<12>")]
+    pub delay_ms: i64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -122,6 +127,8 @@ pub enum Event {
     Counted,
     /// The draft enters or leaves the index of unfinished work.
     Open(bool),
+    /// The change of this commit was requested so many milliseconds earlier.
+    Delayed(i64),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -153,6 +160,12 @@ impl Draft {
             sends: Vec::new(),
         }
     }
+}
+
+/// Returns the event that records how late the request of this decision has arrived.
+fn delayed(context: &Context<'_>) -> Option<Event> {
+    let delay_ms = context.now_ms - request_time_ms(context.request_id)?;
+    (delay_ms > 0 && level::allows(context.level, level::DRAFT_DELAYS)).then_some(Event::Delayed(delay_ms))
 }
 
 impl Entity for Draft {
@@ -187,6 +200,7 @@ impl Entity for Draft {
                     .extend((context.directory.is_strict() && !self.root.counted).then_some(Event::Counted));
                 let open = level::allows(context.level, level::LEDGERS) && !is_finished(&text.0);
                 events.extend((open != self.root.open).then_some(Event::Open(open)));
+                events.extend(delayed(context));
                 Ok(Decision {
                     events,
                     reply: Reply::Revision(revision),
@@ -197,7 +211,12 @@ impl Entity for Draft {
                     }],
                 })
             }
-            Command::Remove | Command::Erase(_) => Ok(self.removed(Reply::None)),
+            Command::Remove => {
+                let mut decision = self.removed(Reply::None);
+                decision.events.extend(self.root.text.as_ref().and_then(|_| delayed(context)));
+                Ok(decision)
+            }
+            Command::Erase(_) => Ok(self.removed(Reply::None)),
         }
     }
 
@@ -216,6 +235,10 @@ impl Entity for Draft {
                 self.root.open = *open;
                 return;
             }
+            Event::Delayed(delay_ms) => {
+                self.root.delay_ms = *delay_ms;
+                return;
+            }
             Event::Counted => {
                 self.root.counted = true;
                 return;
@@ -228,6 +251,7 @@ impl Entity for Draft {
             counted: self.root.counted,
             changed_ms: meta.time_ms,
             changed_by: meta.origin.principal.id.clone(),
+            delay_ms: 0,
         };
     }
 
@@ -236,6 +260,7 @@ impl Entity for Draft {
             Event::Put { .. } | Event::Removed => level::NUMBERS,
             Event::Counted => level::ACCESS,
             Event::Open(_) => level::LEDGERS,
+            Event::Delayed(_) => level::DRAFT_DELAYS,
         }
     }
 

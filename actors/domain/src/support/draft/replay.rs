@@ -26,10 +26,10 @@ impl Draft {
             Some(Command::Put { text, .. }) => Command::Put { text: text.clone(), revision: 0 },
             Some(Command::Remove | Command::Erase(_)) | None => Command::Remove,
         };
-        // Skip the office's change if a person changed the draft later in the cluster. A removal by the
-        // expiry timer does not count.
+        // Skip the office's change if a person changed the draft later in the cluster. What counts is when they
+        // asked for it, not when it arrived. A removal by the expiry timer does not count.
         let overtaken = synced.entry.footing != self.precondition_of()
-            && self.root.changed_ms > context.now_ms
+            && self.root.changed_ms - self.root.delay_ms > context.now_ms
             && context.directory.person(&self.root.changed_by).is_some();
         Ok(match self.decide(&command, context) {
             Ok(decision) if !synced.repeated && !overtaken => {
