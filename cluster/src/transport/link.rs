@@ -33,7 +33,7 @@ const RETRY_FIRST: Duration = Duration::from_millis(50);
 const RETRY_LAST: Duration = Duration::from_secs(1);
 /// The maximum backoff while the network or a missing process is at fault. Only a peer's own refusal is repeated less often.
 const RETRY_LAST_UNANSWERED: Duration = Duration::from_millis(250);
-/// For this long after a link is lost, a refused dial is repeated after a short pause, which costs no handshake. A follower
+/// For this long after a link is lost, a refused dial is repeated after a short pause. A follower
 /// forgets its leader until their link is back, so a reset of the other follower's link in that time would cost a term.
 const HURRY_FOR: Duration = Duration::from_secs(1);
 const RETRY_HURRIED: Duration = Duration::from_millis(10);
