@@ -89,17 +89,7 @@ async fn overload(bench: &mut Bench) {
     let channels = Vec::from_iter(nodes.map(|node| desk::channel(&cluster.file, pair, cluster.entry(node))));
     let stock_call = |number: usize| open_case(channels[number % channels.len()].clone());
 
-    bench.note("callers who wait");
-    let began = Instant::now();
-    let callers = (0..CALLERS).map(async |number| {
-        let mut endings = Vec::new();
-        while began.elapsed() < MEASURED {
-            let ending = stock_call(number).await;
-            endings.push((Instant::now(), ending));
-        }
-        endings
-    });
-    let capacity = Endings(join_all(callers).await.concat()).done_per_second(began, MEASURED).max(1.0);
+    let capacity = measure_capacity(bench, stock_call).await;
     bench.measure("waiting_callers_per_second", capacity);
 
     for (times, done_min) in FLOODS {
@@ -123,9 +113,28 @@ async fn overload(bench: &mut Bench) {
             format!("2 s after {times} times, the portal got {after:?}"),
         );
     }
+    // The first measurement is half a minute old, and the speed of a shared host can halve in that time.
+    let capacity = measure_capacity(bench, stock_call).await;
+    bench.measure("waiting_callers_per_second_before_the_pause", capacity);
     pause_leader(bench, capacity * RETRYING_SHARE).await;
     bench.served_since(Instant::now(), NEXT_WRITE_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
+}
+
+/// Returns how many calls a second are done for callers who wait for their answers.
+async fn measure_capacity<F: Future<Output = Ending>>(bench: &mut Bench, call: impl Fn(usize) -> F) -> f64 {
+    bench.note("callers who wait");
+    bench.allow(MEASURED);
+    let began = Instant::now();
+    let callers = (0..CALLERS).map(async |number| {
+        let mut endings = Vec::new();
+        while began.elapsed() < MEASURED {
+            let ending = call(number).await;
+            endings.push((Instant::now(), ending));
+        }
+        endings
+    });
+    Endings(join_all(callers).await.concat()).done_per_second(began, MEASURED).max(1.0)
 }
 
 /// Makes one call as a stock gRPC client does, without the library's retries and restraint.
@@ -258,6 +267,13 @@ async fn pause_leader(bench: &mut Bench, rate: f64) {
     let (endings, resumed) = join(offer(rate, span, retrying), pausing).await;
     let done = endings.done_per_second(resumed + NORMAL_WITHIN, judged);
     bench.measure("done_per_second_after_the_pause", done);
-    let detail = format!("2 s after the pause, {done:.0} of the {rate:.0} calls a second were done");
+    let second = Duration::from_secs(1);
+    let first = resumed - OVERLOADED - before;
+    let seconds = Vec::from_iter(
+        (0..span.as_secs() as u32).map(|at| endings.done_per_second(first + at * second, second)),
+    );
+    let detail = format!(
+        "2 s after the pause, {done:.0} of the {rate:.0} calls a second were done; by seconds: {seconds:.0?}"
+    );
     bench.check(Invariant::FloodContained, done >= RETRYING_DONE_MIN * rate, detail);
 }
