@@ -72,6 +72,7 @@ fn each_invariant_catches_its_planted_fault_and_the_failure_shrinks() {
         (Fault::Overbook, Invariant::Slots),
         (Fault::PanicOnUnblock, Invariant::Sound),
         (Fault::RefundTwice, Invariant::Money),
+        (Fault::CountDisputed, Invariant::Money),
         (Fault::ForgetPapers, Invariant::Custody),
         (Fault::ReleaseSuperseded, Invariant::Custody),
     ] {

@@ -13,7 +13,7 @@ use crate::{
 };
 use okno_cluster::api::ReadError;
 use okno_domain::{
-    entity::{EntityRef, Principal},
+    entity::{EntityRef, Origin, Principal},
     level,
     refusal::FEATURE_LEVEL_LOW,
     registry::{AnyCommand, AnyReply, Registered},
@@ -168,19 +168,53 @@ impl Backend {
         workstation: &str,
         timeout: Duration,
     ) -> CallResult {
-        let request_id = self.query.request_id();
-        let call = EntityCall {
+        let (origin, deadline) =
+            (Origin { principal, workstation: workstation.to_owned() }, Instant::now() + timeout);
+        if let AnyCommand::Case(own) = &command
+            && own.is_rehearsed()
+            && let Err(failure) = Box::pin(self.prepare_for_task(&origin, &target.id, own, deadline)).await
+        {
+            return match failure {
+                Failure::Refused(refusal) => CallResult::Refused(refusal),
+                other => CallResult::NotApplied { reason: other.reason().to_owned(), retry_after_ms: 0 },
+            };
+        }
+        self.send_internal(origin, self.query.request_id(), target, command, deadline).await
+    }
+
+    /// Sends a command of the node past the gate for cases. Only that gate may call this for a case.
+    pub(crate) async fn send_internal(
+        &self,
+        Origin { principal, workstation }: Origin,
+        request_id: Uuid,
+        target: EntityRef,
+        command: AnyCommand,
+        deadline: Instant,
+    ) -> CallResult {
+        let hash = sha256(&[request_id.as_bytes()]);
+        let trace = String::new();
+        self.call_entity(EntityCall {
             principal,
-            workstation: workstation.to_owned(),
+            workstation,
             request_id,
             attempt: 1,
-            hash: sha256(&[request_id.as_bytes()]),
+            hash,
             target,
             command,
-            deadline: Instant::now() + timeout,
-            trace: String::new(),
-        };
+            deadline,
+            trace,
+        })
+        .await
+    }
+
+    #[expect(clippy::disallowed_methods, reason = "all commands leave the API here")]
+    async fn call_entity(&self, call: EntityCall) -> CallResult {
         self.platform.call(call).await
+    }
+
+    /// Waits until this node has every write that was acknowledged before.
+    pub(crate) async fn catch_up(&self, deadline: Instant) -> Result<()> {
+        self.platform.read_index(deadline).await.map_err(read_failure)
     }
 
     pub fn write_meta(&self, index: u64) -> Option<v1::WriteMeta> {
@@ -330,6 +364,23 @@ impl WriteCall {
         target: EntityRef,
         command: AnyCommand,
     ) -> Result<(AnyReply, Option<v1::WriteMeta>)> {
+        match command {
+            AnyCommand::Case(own) if own.is_rehearsed() => {
+                let plan = || Ok(vec![(target.id.clone(), own.clone())]);
+                // The future is boxed, so that it does not enlarge that of every other call.
+                let (reply, meta) = Box::pin(self.run_plan(&target.id, plan)).await?;
+                Ok((AnyReply::Case(reply), meta))
+            }
+            command => self.send(target, command).await,
+        }
+    }
+
+    /// Sends a command past the gate for cases. Only that gate may call this for a case.
+    pub(crate) async fn send(
+        &self,
+        target: EntityRef,
+        command: AnyCommand,
+    ) -> Result<(AnyReply, Option<v1::WriteMeta>)> {
         let request_id = self.request.request_id;
         // Pages, kiosks and connectors may make their ids on a node's own host, so they say nothing about its clock.
         if let (Platform::Node(member), None) = (&self.platform, &self.context.session)
@@ -375,6 +426,11 @@ impl WriteCall {
             result = ?std::mem::discriminant(&result),
             "write"
         );
+        self.conclude(result)
+    }
+
+    /// Records the result of a command for the security log, and converts it.
+    pub(crate) fn conclude(&self, result: CallResult) -> Result<(AnyReply, Option<v1::WriteMeta>)> {
         match result {
             CallResult::Done { reply, index } => {
                 self.context.audit.note_commit();
@@ -398,7 +454,7 @@ impl WriteCall {
                 }
                 Err(not_applied(reason, retry_after_ms))
             }
-            CallResult::Unknown { reason } => Err(unknown(&self.context, request_id, reason)),
+            CallResult::Unknown { reason } => Err(unknown(&self.context, self.request.request_id, reason)),
         }
     }
 
@@ -407,7 +463,7 @@ impl WriteCall {
     async fn submit(&self, call: EntityCall) -> CallResult {
         const PAUSE: Duration = Duration::from_millis(20);
         while self.context.audit.has_committed() && Instant::now() + PAUSE < call.deadline {
-            match self.platform.call(call.clone()).await {
+            match self.call_entity(call.clone()).await {
                 CallResult::NotApplied { reason, .. } if reason == Cause::Overloaded.code() => {
                     self.door.note_leader_refused(self.caller(), self.context.rule);
                     tokio::time::sleep(PAUSE).await;
@@ -415,7 +471,7 @@ impl WriteCall {
                 result => return result,
             }
         }
-        self.platform.call(call).await
+        self.call_entity(call).await
     }
 
     /// Like [`Self::command`], but with the command and reply types of the entity `E`.

@@ -37,6 +37,8 @@ const DEVICE_MAX_AGE: Duration = Duration::from_secs(400 * 24 * 3_600);
 const EDITIONS_LEVEL: u32 = 9;
 /// The feature level that adds a case's payments and the moves of its papers.
 pub const LEDGERS_LEVEL: u32 = 11;
+/// The feature level that adds disputes about payments.
+pub const CLAIMS_LEVEL: u32 = 12;
 
 /// The context of any browser request, signed in or not: its cookies, language, address and path.
 #[derive(Clone)]

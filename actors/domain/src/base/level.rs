@@ -50,6 +50,8 @@ pub const LEDGERS: u32 = 11;
 
 /// The level at which a draft records how late its last change arrived.
 pub const DRAFT_DELAYS: u32 = 12;
+/// The level that adds the standing of a payment, and at which a node does in other cases what an outside system's step implies.
+pub const CLAIMS: u32 = 12;
 
 /// Returns true if a cluster at `level` may use a feature that requires `needed`.
 pub const fn allows(level: u32, needed: u32) -> bool {

@@ -54,6 +54,8 @@ pub enum Fault {
     RefundTwice,
     /// A case that closes forgets who holds its papers (`case::ledger::custody`).
     ForgetPapers,
+    /// A disputed payment counts as paid (`case::ledger::claims`).
+    CountDisputed,
 }
 
 #[cfg(feature = "mutants")]

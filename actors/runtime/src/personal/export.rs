@@ -184,11 +184,25 @@ impl Writer<'_> {
         }
         self.section("texts", "Записи в деле");
         let fee = case.service(&world.catalogue).and_then(|service| service.details.fee.as_ref());
+        let is_payer = |audience| match audience {
+            Audience::Payer => {
+                party.is_applicant() && usize::from(party.position) == case.payer(&world.catalogue)
+            }
+            Audience::Party(id) => id == party.id,
+            Audience::SoleApplicant | Audience::Staff => false,
+        };
+        let roubles = |kopecks: u64| format!("{},{:02} руб.", kopecks / 100, kopecks % 100);
+        let payments = case.payments();
+        for payment in &payments {
+            self.text("fee.paid", "Уплачено", &roubles(payment.share), is_payer(case.audience_of(payment)));
+        }
+        let applied = case.balance(&world.catalogue).applied;
+        if applied > 0 {
+            let is_own = payments.iter().all(|payment| is_payer(case.audience_of(payment)));
+            self.text("fee.refund", "Заявлено к возврату", &roubles(applied), is_own);
+        }
         for text in case.copies().texts {
-            if text.audience == Audience::Payer
-                && party.is_applicant()
-                && usize::from(party.position) == case.payer(&world.catalogue)
-            {
+            if is_payer(text.audience) {
                 let exemption = fee.and_then(|fee| fee.exemptions.iter().find(|one| one.code == text.value));
                 self.fact(&text.key, text.label, exemption.map_or(text.value, |one| &one.name.ru));
             } else {

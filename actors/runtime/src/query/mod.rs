@@ -11,6 +11,7 @@ pub mod entries;
 pub(crate) mod feeds;
 mod filters;
 pub(crate) mod internal_requests;
+mod linked;
 mod mentions;
 pub(crate) mod names;
 pub mod old_numbers;
@@ -25,6 +26,7 @@ pub mod work_lists;
 
 use crate::{
     announcements::Announcements,
+    call::{Answer, CallResult},
     codec::{self, RecordKind},
     load::{LoadedState, load_partial, load_state, unreadable},
     query::cursors::is_personal,
@@ -50,6 +52,7 @@ use okno_domain::{
     with_kind,
 };
 use okno_storage::{
+    commit::RequestKey,
     commit::{CommitId, EntityKey, Message, Record, TimerKey},
     error::StorageError,
     state::{AppliedSlice, JournalEntry, StateReader, StateView},
@@ -213,6 +216,25 @@ impl Query {
         let now_ms = u64::try_from(self.applied().1).unwrap_or(0);
         let nanos = u32::try_from(now_ms % 1_000).unwrap_or(0) * 1_000_000;
         Uuid::new_v7(Timestamp::from_unix(NoContext, now_ms / 1_000, nanos))
+    }
+
+    /// Returns the result that the request memory holds for a request to an entity of this kind, as the leader would give it.
+    pub fn remembered(
+        &self,
+        origin: &Origin,
+        id: Uuid,
+        hash: [u8; 32],
+        kind: Kind,
+    ) -> Result<Option<CallResult>, StorageError> {
+        let key = RequestKey { id, principal: crate::cell::principal_text(origin) };
+        Ok(self.reader.request(&key)?.map(|known| {
+            let answer = if known.hash == hash {
+                Answer::Done { reply: Some(known.reply), index: known.index }
+            } else {
+                Answer::Refused(crate::call::reused())
+            };
+            crate::attempts::result(kind, answer)
+        }))
     }
 
     /// Subscribes to the slices applied on this node. A receiver that lags catches up with

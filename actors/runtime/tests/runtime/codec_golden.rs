@@ -554,13 +554,8 @@ fn every_record_encoding_is_unchanged() {
             if level >= okno_domain::level::LEDGERS {
                 crate::ledger_samples::records().into_iter().for_each(|record| written.add(record));
             }
-            if level >= okno_domain::level::DRAFT_DELAYS {
-                use okno_domain::draft::{Event, Root};
-                let root = Root { delay_ms: 5_881, ..Root::default() };
-                written.add(codec::encode(RecordKind::Root(Kind::Draft), &root).expect("small"));
-                written.add(
-                    codec::encode(RecordKind::Event(Kind::Draft), &Event::Delayed(5_881)).expect("small"),
-                );
+            if level >= okno_domain::level::CLAIMS {
+                crate::claim_samples::records().into_iter().for_each(|record| written.add(record));
             }
             // Some samples are encoded at the level that introduced them, so re-encode them.
             for (what, records) in written.0.values_mut() {

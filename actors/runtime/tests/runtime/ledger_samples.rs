@@ -79,8 +79,17 @@ pub fn records() -> Vec<Record> {
         Entry::Indexed { applicants: 2 },
     ];
     let part = case::Part::Ledger(
-        Ledger { money, moves, notes, subjects: vec![about], order: Some(order), lists, indexed: true }
-            .into(),
+        Ledger {
+            money,
+            moves,
+            notes,
+            subjects: vec![about],
+            order: Some(order),
+            lists,
+            indexed: true,
+            ..Ledger::default()
+        }
+        .into(),
     );
     let name = queue::TicketRef { day: jiff::civil::date(2026, 3, 2), number: "А001".into() };
     let visits = [Source::Own, Source::Reported(9), Source::Assumed, Source::Amended].map(|source| {

@@ -14,6 +14,7 @@ mod catalogue_samples;
 mod cell_scripts;
 mod channel_leases;
 mod channel_samples;
+mod claim_samples;
 mod codec_golden;
 mod complex_samples;
 mod correction_samples;

@@ -91,6 +91,19 @@ impl Cluster {
         self.env.worlds.last()
     }
 
+    /// Returns the feature level of the office server or of the cluster.
+    pub fn level_at(&self, offline: bool) -> u32 {
+        self.office.as_ref().filter(|_| offline).map_or(self.level(), |office| office.reader().level())
+    }
+
+    /// Returns the state of the office server or of the cluster.
+    pub fn snapshot_at(&self, offline: bool) -> Snapshot {
+        match self.office.as_ref().filter(|_| offline) {
+            Some(office) => office.query().snapshot().expect(IN_MEMORY),
+            None => self.snapshot(),
+        }
+    }
+
     pub fn snapshot(&self) -> Snapshot {
         Snapshot::of(self.store.reader().view()).expect(IN_MEMORY)
     }

@@ -40,7 +40,7 @@ kinds! {
     amend: case::amend::Action { Revoke Extend CorrectDocument StrikeDocument CorrectResult Annul };
     work: case::work::Command { Assign Comment MarkRead };
     authority: case::authority::AuthorityAction { Receive Return Result Refusal Resume WithFile Suspend };
-    ledger: case::ledger::Command { Pay CancelRefund Give Take Move Recall ReturnResult Step };
+    ledger: case::ledger::Command { Pay CancelRefund Give Take Move Recall ReturnResult Step Judge Yield SettleDispute };
     automation: case::automation::Command { Accept Finish Stop };
     complex: case::complex::Command { Join StopWaiting };
     review: case::inbox::ReviewResult { PapersAsked Refused };

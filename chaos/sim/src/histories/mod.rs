@@ -9,6 +9,7 @@ mod checks;
 mod cluster;
 mod commands;
 mod fields;
+mod gate;
 mod known;
 mod region;
 mod script;

@@ -114,7 +114,7 @@ pub struct World {
     choice: usize,
     details: usize,
     /// The reason of the cluster's last refusal.
-    refusal: String,
+    pub(super) refusal: String,
     note: String,
     typed: Vec<String>,
 }
@@ -175,6 +175,8 @@ impl World {
             self.settle();
             self.check_revocation(before);
         } else {
+            // Below feature level 10, only the times tell whether a correction came before a request.
+            self.cluster.now_ms += 1;
             self.undoable = None;
             self.observe();
         }
@@ -215,6 +217,7 @@ impl World {
     /// Delivers everything, lets the connectors take their messages, and checks the invariants.
     pub fn settle(&mut self) {
         let before = self.cases.each_ref().map(|tracked| tracked.seen.clone());
+        self.judge_claims();
         self.cluster.pass(MINUTE_MS);
         loop {
             self.observe();
@@ -345,6 +348,23 @@ impl World {
     }
 
     pub fn send_any(&mut self, by: &Principal, id: &str, command: AnyCommand) -> Option<AnyReply> {
+        match command {
+            AnyCommand::Case(own) if own.is_rehearsed() => self.pass_gate(by, id, own),
+            other => self.send_past_gate(by, id, other),
+        }
+    }
+
+    /// Counts a command that no verb has given itself.
+    pub(super) fn note_generated(&mut self, command: &AnyCommand) {
+        self.outcome.commands.extend(commands::kinds_of(command).iter().flatten());
+    }
+
+    pub(super) fn send_past_gate(
+        &mut self,
+        by: &Principal,
+        id: &str,
+        command: AnyCommand,
+    ) -> Option<AnyReply> {
         let (kinds, is_case) = (commands::kinds_of(&command), command.kind() == Kind::Case);
         let reply = if self.offline {
             command.row().methods.iter().find(|method| method.routing == Routing::Offline)?;

@@ -117,7 +117,7 @@ async fn a_lost_passport_is_parked_corrected_and_owes_the_same_everywhere() {
             .contains("corrected: Опечатка в месте рождения")
     );
 
-    // Nothing is refunded while another case claims the same payment.
+    // A later claim on the same payment is disputed, until a clerk corrects it.
     let other =
         cluster.officer().call(desk::open(people::QUIET_OFFICE, 1)).await.expect("a case").case_id.clone();
     let record = |case_id: &str| v1::RecordFeeRequest {
@@ -127,9 +127,12 @@ async fn a_lost_passport_is_parked_corrected_and_owes_the_same_everywhere() {
         ..Default::default()
     };
     cluster.officer().call(record(&other)).await.expect("a payment");
-    clerk.see("[data-tabs] a", "Пошлина");
-    clerk.press("Заявление о возврате").await;
-    clerk.see("#trouble", "зачтён в другом деле");
+    clerk.go("/transfers").await;
+    clerk.see("#disputes", "ещё не принято");
+    clerk.go(&format!("/cases/{other}")).await;
+    clerk.see(".dispute", "не зачтён");
+    clerk.press("Сверить снова").await;
+    clerk.see("main", "уже записан в другом деле");
     let no_payment = v1::RecordFeeRequest { case_id: other.clone(), ..Default::default() };
     cluster.officer().call(no_payment).await.expect("a correction");
     clerk.go(&format!("/cases/{}", case.case_id)).await;

@@ -3,6 +3,7 @@
 mod applications;
 mod calendars;
 mod combinations;
+mod entrances;
 mod first_office;
 mod main_job;
 mod midnight;

@@ -204,6 +204,9 @@ reasons! {
     PAYMENT_CONFLICT FailedPrecondition
         "Это противоречит платежам и возвратам, записанным в деле"
         "This contradicts the payments and refunds that the case records";
+    PAYMENT_UNJUDGED FailedPrecondition
+        "Платёж ещё не сверен с другими делами. Повторите, когда будет связь с центром"
+        "The payment has not been compared with other cases yet: repeat when the cluster is reachable";
     PAPER_CONFLICT FailedPrecondition
         "Это противоречит тому, где числятся документы"
         "This contradicts the recorded whereabouts of the papers";

@@ -50,6 +50,8 @@ methods! {
             callers[operator] roles[] outside[] admin[];
         CancelRefund "Отмена заявления о возврате" "Cancelling a refund" Changed Nothing Online []
             callers[operator] roles[] outside[] admin[];
+        SettleDispute "Решение спора о платеже" "Settling a dispute about a payment" Changed Nothing Online []
+            callers[operator] roles[] outside[] admin[];
         MoveCase "Перенос дела в другую услугу" "Moving a case to another service" Changed Nothing Online []
             callers[operator] roles[] outside[] admin[];
         MovePapers "Отметка о передаче документов" "Recording a move of papers" Changed Nothing Online []

@@ -329,6 +329,7 @@ impl Entity for Case {
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         self.expect_unblocked_for(command)?;
         let decision = self.settle(Some(command), self.decide_command(command, context)?, context)?;
+        self.expect_judged(&decision, context)?;
         self.check_size(&decision.events, context)?;
         Ok(decision)
     }
@@ -450,6 +451,14 @@ impl Entity for Case {
             Event::Printed(print) => crate::file_ref::level_of(&print.signed),
             Event::NoticesChosen(_) | Event::Noticed(_) => level::DOCUMENTS,
             Event::TimersSet => level::CALENDARS,
+            Event::Ledger(entry)
+                if matches!(
+                    **entry,
+                    ledger::Entry::Claims(_) | ledger::Entry::Judged(_) | ledger::Entry::AnswersOutdated(_)
+                ) =>
+            {
+                level::CLAIMS
+            }
             Event::Ledger(_) => level::LEDGERS,
             Event::Work(work::Event::Commented(comment)) if comment.cause.is_some() => level::RULES,
             Event::Identified(_) | Event::Copied(_) => level::PARTIES,

@@ -10,12 +10,14 @@ use okno_domain::case::{
     Document, StepKind,
     ledger::{
         Command, List,
+        claims::Standing,
         custody::{Cause, Holder, Item},
     },
     release::Way,
 };
 use okno_domain::{
     case::{Case, DocumentForm, DocumentHandling, State, is_done},
+    level,
     people::Applicant,
 };
 use okno_runtime::CaseFilter;
@@ -55,11 +57,14 @@ impl World {
         } else {
             due
         };
-        let adds_up = paid + balance.unpaid == used + balance.refundable + applied + balance.moved
+        let adds_up = paid + balance.unpaid
+            == used + balance.refundable + applied + balance.moved + balance.disputed
             && balance.unpaid.min(balance.refundable) == 0;
         self.expect(adds_up, Money, "the sums do not add up", &(due, applied, balance));
 
-        // The API warns a clerk of a reused payment, so this concerns the cases that no clerk accepts.
+        self.check_spent_once();
+
+        // Below feature level 12, a clerk is only warned of a reused payment.
         let accepted_by =
             case.steps().next().filter(|_| before.is_some_and(|old| old.state() == State::Draft));
         if let Some((record, total)) = accepted_by.zip(self.payments.get(&fee.reference)) {
@@ -68,12 +73,44 @@ impl World {
             let shares =
                 served.filter_map(|one| one.head().fee.as_ref()).filter(|one| one.reference == fee.reference);
             let holds = record.stamp.by.kind == "operator"
+                || self.cluster.level() >= level::CLAIMS
                 || shares.map(|one| one.paid_kopecks).sum::<u64>() <= *total;
             self.expect(
                 holds,
                 Money,
                 "a payment is spent twice without a warning",
                 &(&record.stamp.by.kind, fee.status),
+            );
+        }
+    }
+
+    /// Checks that the cases together use and refund no more of a payment than the bank has got.
+    fn check_spent_once(&mut self) {
+        let (world, cases) =
+            (self.cluster.world(), Vec::from_iter(self.cases.iter().filter_map(|one| one.seen.clone())));
+        for (reference, total) in self.payments.clone() {
+            let spent = |case: &Case| {
+                let [payment] = &case.payments()[..] else { return 0 };
+                // A payment from below feature level 12 counts as it did there.
+                if payment.reference != reference || case.claim_on(payment).standing == Standing::Earlier {
+                    return 0;
+                }
+                let (balance, fee) = (case.balance(&world.catalogue), case.fee(&world.catalogue));
+                let due = fee.filter(|_| !case.is_withdrawn()).map_or(0, |fee| fee.kopecks);
+                due - balance.unpaid + balance.applied
+            };
+            let spenders = Vec::from_iter(cases.iter().filter(|case| spent(case) > 0));
+            // Without a stated total, the clerk answers for what the cases of one batch share.
+            let is_batch = spenders.iter().skip(1).all(|one| {
+                one.head().details.batch == spenders[0].head().details.batch
+                    && !one.head().details.batch.is_empty()
+            });
+            let sum: u64 = spenders.iter().map(|case| spent(case)).sum();
+            self.expect(
+                is_batch || sum <= total,
+                Money,
+                "a payment is spent twice",
+                &(&reference, sum, total),
             );
         }
     }

@@ -6,6 +6,7 @@ use crate::histories::{
     world::World,
 };
 use okno_domain::{
+    case::{AnswerNotes, FormAnswers},
     case::{Case, Command, DocumentForm, RequestBody, Step, amend::Action, kinds::KindsRequest, work::Cause},
     catalogue::SendOrder,
     entity::{Context, Entity, EntityRef, Kind, Origin, Principal},
@@ -14,8 +15,9 @@ use okno_domain::{
     grant::RECEIPT_PORTAL,
 };
 
-/// The refusals whose cause the centre's own staff can remove: they complete a request, or move the paper on.
-const REMOVABLE: [&str; 3] = ["ASK_UNSATISFIED", "CASE_STEP_IMPOSSIBLE", "PAPER_TRAVELLING"];
+/// The refusals whose cause the centre's own staff can remove: they save the answers again, complete a request, or move the paper on.
+const REMOVABLE: [&str; 4] =
+    ["ANSWERS_INVALID", "ASK_UNSATISFIED", "CASE_STEP_IMPOSSIBLE", "PAPER_TRAVELLING"];
 
 impl World {
     /// Returns a copy of a case after a command, or the reason for its refusal. Nothing is stored.
@@ -67,6 +69,20 @@ impl World {
                 term: region::working(5),
             };
             refused.push(("return of a result".into(), self.tried(case, &command.into())));
+        }
+        let form = case.service(&world.catalogue).and_then(|own| own.details.form.as_ref());
+        if let Some(form) =
+            form.filter(|_| case.has_outdated_answers() && case.is_correctable() && !case.is_blocked())
+        {
+            let notes = AnswerNotes { reason: "проверены".into(), ..AnswerNotes::default() };
+            let answers = FormAnswers { form: form.sha256, json: Content(b"{}".to_vec()), notes };
+            let saved = self.applied_by(
+                self.head_of(case.holding_office()),
+                case,
+                &Command::PutAnswers(Box::new(answers)),
+            );
+            let reason = saved.map(|after| after.has_outdated_answers().then(|| "still outdated".to_owned()));
+            refused.push(("outdated answers".into(), reason.unwrap_or_else(Some)));
         }
         if let Ok(record) = case.revocable() {
             refused.push((

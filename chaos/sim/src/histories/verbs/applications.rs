@@ -114,12 +114,20 @@ fn pay(w: &mut World) -> Option<()> {
     // A further payment has a reference of its own.
     let record = if old.paid_kopecks > 0 { FeeRecord { reference: w.text(), ..record } } else { record };
     (case.payments().len() < PAYMENTS_MAX).then_some(())?;
+    let has_refund = |other: &Case| {
+        other.refunds().next().is_some()
+            && other.payments().iter().any(|one| one.reference == record.reference)
+    };
+    let is_refunded = w.others(&case).iter().any(has_refund);
+    // A new payment takes the place of a disputed one.
+    let is_summed = !w.cluster.is_cut && case.balance(&world.catalogue).disputed == 0;
     match w.refusal_of(&by, Command::RecordFee(Box::new(record))) {
+        Some(_) if is_refunded && by.kind == "operator" => return None,
         Some(reason) => {
             let part = if old.paid_kopecks > 0 { "rest" } else { "whole" };
             w.expect(false, Offered, "the unpaid sum is refused", &(reason, by.kind, part));
         }
-        None => w.tracked().paid = (!w.cluster.is_cut).then_some(old.paid_kopecks + unpaid),
+        None => w.tracked().paid = is_summed.then_some(old.paid_kopecks + unpaid),
     }
     Some(())
 }

@@ -12,6 +12,7 @@ use crate::{
     },
 };
 use okno_domain::{
+    case::ledger::claims::Standing,
     case::{
         Addressee, AnswerNotes, Case, Command, DocumentForm, DocumentHandling, FeeRecord, FormAnswers,
         Opening, Refilled, RequestBody, State, Step, StepKind,
@@ -120,7 +121,7 @@ fn automate(w: &mut World) -> Option<()> {
         (None, _) if case.state() == State::Accepted => return w.give(Command::AskKinds(Box::new(request))),
         (None, _) => return reply(w),
         (Some(group), 0) => automation::Command::Stop { group, reason: w.text() },
-        (Some(0), _) if !case.rivals(&w.others(&case), &w.cluster.world().catalogue).is_empty() => {
+        (Some(0), _) if w.as_judged(&case).has_claim(Standing::Disputed) => {
             automation::Command::Stop { group: 0, reason: w.text() }
         }
         (Some(0), _) => automation::Command::Accept(request),

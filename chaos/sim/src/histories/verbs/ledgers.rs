@@ -14,21 +14,24 @@ use okno_domain::{
         amend::Action,
         ledger::{
             Command,
+            claims::{Claimants, Standing},
             custody::{Holder, Ticks},
             money::{Payment, PaymentChange, REFUND_FORM},
             plans::{Intent, Plan},
+            rehearsal::{self, Cases, Order},
         },
         prints::Sheet,
         submit::Submission,
     },
     entity::Refusal,
     file::Media,
+    level,
 };
 use std::sync::Arc;
 
 super::verbs! {
     offline { put_payment Fee 8, take_step Papers 10, }
-    online { refund Fee 8, move_case Cancellation 3, move_papers Papers 6, recall Papers 3, return_result Papers 6, step_with_batch Batches 14, }
+    online { refund Fee 8, settle_dispute Fee 10, move_case Cancellation 3, move_papers Papers 6, recall Papers 3, return_result Papers 6, step_with_batch Batches 14, }
 }
 
 fn current(w: &World) -> Option<Arc<Case>> {
@@ -46,15 +49,29 @@ impl World {
             .collect()
     }
 
-    /// Runs a plan for the current case, which the planner gets first. On copies, it also cuts the plan after each command and plans again.
+    /// Returns a case with a verdict on each of its payments.
+    pub fn as_judged(&self, case: &Case) -> Case {
+        case.clone().as_judged(
+            &Claimants { cases: self.others(case), is_cut: false },
+            &self.cluster.world().catalogue,
+        )
+    }
+
+    /// Runs a plan for the current case, which the planner gets first. On copies, it also cuts the completed plan after each command
+    /// and plans again.
     fn run_plan(&mut self, planner: impl Fn(&[Case]) -> Result<Plan, Refusal>) -> Option<()> {
         let (case, world) = (self.case()?, self.cluster.world());
-        let (cases, by) =
-            ([vec![Case::clone(&case)], self.others(&case)].concat(), self.head_of(case.holding_office()));
-        let apply = |w: &Self, mut cases: Vec<Case>, plan: &[(String, case::Command)]| {
-            for (id, command) in plan {
-                let own = cases.iter_mut().find(|own| own.id() == id)?;
-                *own = w.applied_by(by.clone(), own, command).ok()?;
+        let by = self.head_of(case.holding_office());
+        let mut cases = [vec![Case::clone(&case)], self.others(&case)].concat();
+        if self.cluster.level() >= level::CLAIMS {
+            cases[0] = self.as_judged(&case);
+        }
+        let complete = |w: &Self, cases: &[Case]| w.rehearse(&Copies(cases), &by, planner(cases).ok()?).ok();
+        let apply = |w: &Self, mut cases: Vec<Case>, plan: &[Order]| {
+            for order in plan {
+                let own = cases.iter_mut().find(|own| own.id() == order.case)?;
+                let by = if order.by_node { rehearsal::node() } else { by.clone() };
+                *own = w.applied_by(by, own, &order.command).ok()?;
             }
             Some(cases)
         };
@@ -76,12 +93,12 @@ impl World {
                 .map(|own| own.paid.saturating_sub(own.moved))
                 .sum::<u64>()
         };
-        let plan = planner(&cases).ok()?;
+        let plan = complete(self, &cases)?;
         let uncut = view(apply(self, cases.clone(), &plan)?);
         for cut in 1..plan.len() {
             let half = apply(self, cases.clone(), &plan[..cut])?;
             self.expect(money(&half) <= money(&cases), Plans, "a cut plan counts a sum twice", &cut);
-            let repeated = planner(&half).ok().and_then(|rest| apply(self, half, &rest)).map(view);
+            let repeated = complete(self, &half).and_then(|rest| apply(self, half, &rest)).map(view);
             self.expect(
                 repeated.as_ref() == Some(&uncut),
                 Plans,
@@ -89,9 +106,7 @@ impl World {
                 &(cut, &repeated, &uncut),
             );
         }
-        for (id, command) in plan {
-            let (told, listeners) =
-                (matches!(command, case::Command::ChooseNotices(_)), self.tracked().listeners.clone());
+        for (id, command) in planner(&cases).ok()? {
             let own = cases.iter().find(|one| one.id() == id)?;
             let collects = |id| matches!(command.step(), Some(Step::HandOut { party, .. }) if *party == id);
             let collector = own
@@ -102,11 +117,50 @@ impl World {
             self.send::<Case>(&by, &id, command)?;
             let other = self.cases.iter_mut().find(|one| one.id == id)?;
             other.collectors.extend(collector);
-            other.listeners.extend(listeners.into_iter().filter(|_| told));
             other.twin = None;
         }
         Some(())
     }
+}
+
+/// The cases of a history, as far as a cut plan has changed them.
+struct Copies<'a>(&'a [Case]);
+
+impl Cases for Copies<'_> {
+    type Error = ();
+
+    fn case(&self, id: &str) -> Result<Case, ()> {
+        self.0.iter().find(|one| one.id() == id).cloned().ok_or(())
+    }
+
+    fn linked(&self, case: &Case) -> Result<Vec<Case>, ()> {
+        let is_linked = |one: &&Case| {
+            case.shares_batch_with(one) || one.refers_to(case) || case.moved_from() == Some(one.id())
+        };
+        Ok(self.0.iter().filter(is_linked).cloned().collect())
+    }
+
+    fn claimants(&self, _: &Case) -> Result<Claimants, ()> {
+        Ok(Claimants { cases: self.0.to_vec(), is_cut: false })
+    }
+}
+
+/// Has a disputed payment compared again, or overrules the dispute.
+fn settle_dispute(w: &mut World) -> Option<()> {
+    let case = w.case().filter(|case| !case.is_blocked())?;
+    let payment =
+        case.payments().into_iter().find(|one| case.claim_on(one).standing == Standing::Disputed)?;
+    let overrule = w.varies();
+    let refusal = w.refusal_of(
+        &w.head_of(case.holding_office()),
+        Command::SettleDispute { reference: payment.reference.clone(), overrule }.into(),
+    );
+    w.expect(refusal.is_none(), Offered, "a dispute cannot be settled", &refusal);
+    if overrule {
+        // The head has found that it is another receipt with the same number.
+        *w.payments.get_mut(&payment.reference)? += payment.share;
+    }
+    Some(())
 }
 
 fn put_payment(w: &mut World) -> Option<()> {
@@ -132,7 +186,7 @@ fn put_payment(w: &mut World) -> Option<()> {
 /// Prints the application for what the case shows as refundable, or cancels one.
 fn refund(w: &mut World) -> Option<()> {
     let case = current(w).filter(|case| !case.is_blocked())?;
-    let kopecks = case.balance(&w.cluster.world().catalogue).refundable;
+    let kopecks = w.as_judged(&case).balance(&w.cluster.world().catalogue).refundable;
     if kopecks == 0 {
         let print = *w.tracked().refunds.keys().next()?;
         w.give(Command::CancelRefund { print }.into())?;
@@ -162,13 +216,7 @@ fn move_case(w: &mut World) -> Option<()> {
         current(w).filter(|case| case.head().due.is_some() || case.paid_kopecks() > 0)?,
         w.cases.iter().position(|tracked| tracked.id.is_empty())?,
     );
-    w.run_plan(|cases| {
-        Ok([
-            cases[0].plan_leaving(&cases[1..]),
-            vec![(case.id().to_owned(), Action::Annul.because("ошибка"))],
-        ]
-        .concat())
-    })?;
+    w.run_plan(|_| Ok(vec![(case.id().to_owned(), Action::Annul.because("ошибка"))]))?;
     let opening =
         Arc::new(Opening::new(&case.head().office, &case.head().service, case.applicants().cloned()));
     let submission = Submission {

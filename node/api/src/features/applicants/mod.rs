@@ -176,12 +176,8 @@ async fn get_progress(
     let (case, number) = verify_receipt(&call, &limiters, message.receipt.as_ref()).await?;
     call.record_read(case.id())?;
     let world = call.query.world();
-    let mut displayed = cases::convert::case(&case, &world.catalogue, call.context.language);
-    if let Some(owed) = displayed.obligations.as_mut().filter(|owed| owed.refundable_kopecks > 0)
-        && !call.rivals(&case)?.is_empty()
-    {
-        owed.refundable_kopecks = 0;
-    }
+    let case = if case.balance(&world.catalogue).refundable > 0 { call.as_judged(case)? } else { case };
+    let displayed = cases::convert::case(&case, &world.catalogue, call.context.language);
     let office = world.directory.serving(case.applicant_office()).cloned().unwrap_or_default();
     let issuer = world.directory.office(case.issuing_office());
     let issuer = issuer.filter(|issuer| case.is_open() && issuer.code != office.code);

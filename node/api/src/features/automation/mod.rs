@@ -13,6 +13,7 @@ use okno_domain::{
         automation::{Command, Task},
         fill::FillContext,
         kinds::KindsRequest,
+        ledger::{List, claims::Standing},
     },
     catalogue::SendOrder,
     entity::EntityRef,
@@ -20,9 +21,13 @@ use okno_domain::{
     rows::Table,
 };
 use okno_infra::alarms::{Duty, Outcome};
-use okno_runtime::CallResult;
+use okno_runtime::{CallResult, CaseFilter};
 use okno_signing::Signer;
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The pause after a round in which a case failed, such as while the signer is down.
@@ -101,10 +106,22 @@ impl Worker {
             .and_then(|view| view.entities_in(Table::CaseForAutomation, after.as_deref(), PAGE));
         let page = page.map_err(|error| error.to_string())?;
         *after = page.get(PAGE - 1).map(ToString::to_string);
-        let mut outcome = Ok(());
+        let mut outcome = self.judge_claims().await;
         for target in page {
             let done = tokio::time::timeout(3 * STEP_TIMEOUT, self.handle(target)).await;
             outcome = done.unwrap_or_else(|_| Err("a step took too long".to_owned())).and(outcome);
+        }
+        outcome
+    }
+
+    /// Judges the claims that no call has judged, such as those of an office that was offline.
+    async fn judge_claims(&self) -> Result<(), String> {
+        let (backend, filter) = (&self.backend, CaseFilter::Applicant(List::Claimed.key("")));
+        let page = backend.query.list_cases(&filter, None, PAGE).map_err(|error| error.to_string())?;
+        let (mut outcome, deadline) = (Ok(()), Instant::now() + STEP_TIMEOUT);
+        for read in page.cases {
+            let judged = backend.judge_payments(read.value.id(), backend.query.request_id(), deadline).await;
+            outcome = judged.map(drop).map_err(|failure| failure.reason().to_owned()).and(outcome);
         }
         outcome
     }
@@ -190,7 +207,7 @@ impl Worker {
     /// Returns the request of the first of the service's result kinds that the application fills in completely.
     fn request(&self, filling: &FillContext<'_>) -> Result<KindsRequest, Halt> {
         self.signer()?;
-        if !self.backend.rivals(filling.case)?.is_empty() {
+        if self.backend.as_judged(filling.case.clone())?.has_claim(Standing::Disputed) {
             return Err(Halt::Officer("Этот платёж уже записан в другом деле: проверьте оплату".to_owned()));
         }
         let (case, catalogue) = (filling.case, filling.catalogue);

@@ -2,11 +2,10 @@
 
 use crate::{
     backend::{Backend, unexpected_reply},
-    call::{Call, NodeWrite, WriteCall},
+    call::{NodeWrite, WriteCall},
     event_text::{EventText, event_text},
-    failure::{Failure, Language, Result},
+    failure::{Language, Result},
     lookup::case_ref,
-    preview::as_caller,
     wire::{to_wire, wire_enum},
 };
 use okno_client::money::roubles;
@@ -15,35 +14,24 @@ use okno_domain::{
         Case, CaseFee, Command, FeeRecord, FeeStatus, Reply,
         ledger::{
             self,
+            claims::Standing,
             money::{Payment, PaymentChange},
+            rehearsal::Cases,
         },
     },
-    entity::Entity,
-    refusal::{PAYMENT_CONFLICT, PAYMENT_REUSED, Refusal, refuse},
     typed,
 };
 use okno_proto::v1;
-use okno_runtime::CaseFilter;
-use std::collections::BTreeMap;
 
 pub(super) async fn record(call: WriteCall, message: v1::RecordFeeRequest) -> Result<v1::RecordFeeResponse> {
     let target = case_ref(&message.case_id)?;
     let command = Command::RecordFee(Box::new(record_from(&call, &message)));
-    call.expect_unrefunded(&message.case_id, &command).await?;
-    match call.command_to::<Case>(target.clone(), command).await? {
-        (Reply::FeeRecorded(recorded), meta) => {
-            let case = call.case_after(&target.id, meta.as_ref()).await;
-            let paid = case
-                .as_ref()
-                .ok()
-                .filter(|_| recorded.reference.contains(','))
-                .map_or(message.paid_kopecks, Case::paid_kopecks);
-            Ok(v1::RecordFeeResponse {
-                meta,
-                fee: Some(fee(recorded, paid)),
-                warnings: Vec::from_iter(call.reuse_warning(&case)),
-            })
-        }
+    match call.command_to::<Case>(target, command).await? {
+        (Reply::Judged { fee: recorded, paid_kopecks, is_disputed }, meta) => Ok(v1::RecordFeeResponse {
+            meta,
+            fee: recorded.map(|own| fee(own, paid_kopecks)),
+            warnings: call.dispute_warning(is_disputed),
+        }),
         _ => Err(unexpected_reply()),
     }
 }
@@ -57,64 +45,6 @@ pub(super) fn record_from(backend: &Backend, message: &v1::RecordFeeRequest) -> 
         reference,
         paid_kopecks: message.paid_kopecks,
         checked,
-    }
-}
-
-impl Backend {
-    /// Returns the cases together with which this one claims more of a payment than was paid.
-    pub(crate) fn rivals(&self, case: &Case) -> Result<Vec<Case>> {
-        let mut others = BTreeMap::new();
-        for key in case.payments().iter().flat_map(Payment::keys) {
-            let page = self.blocking_read(|| {
-                self.query.list_cases(&CaseFilter::Applicant(key), None, SAME_PAYMENT_MAX)
-            })?;
-            others.extend(page.cases.into_iter().map(|read| (read.value.id().to_owned(), read.value)));
-        }
-        let others = Vec::from_iter(others.into_values());
-        Ok(case.rivals(&others, &self.query.world().catalogue).into_iter().cloned().collect())
-    }
-}
-
-impl Call {
-    /// Refuses a change after which a case would spend money whose refund another case has applied for. An outside system
-    /// learns nothing about other cases, and its report stays unchecked until an officer looks at it.
-    pub(super) async fn expect_unrefunded(&self, id: &str, command: &Command) -> Result<()> {
-        if crate::access::grants::is_outside(self.caller()) {
-            return Ok(());
-        }
-        let target = case_ref(id)?;
-        self.read_barrier(None).await?;
-        let stored = self.blocking_read(|| self.query.case(&target.id))?;
-        let mut case = stored.map_or_else(|| Case::empty(&target.id), |read| read.value);
-        let (mut known, before) = (self.rivals(&case)?, case.payments());
-        // The command itself gives any other refusal.
-        if as_caller(self, &target, |domain| super::plans::try_on(&mut case, command, domain)).is_err() {
-            return Ok(());
-        }
-        // A conflict that the case already has does not stop a correction, but it stops the check of that payment.
-        for checked in case.payments().iter().filter(|payment| payment.checked) {
-            if before.iter().any(|earlier| earlier.is_same(checked) && !earlier.checked) {
-                known.retain(|other| !other.payments().iter().any(|payment| payment.is_same(checked)));
-            }
-        }
-        let is_refunded =
-            |one: &Case| one.refunds().next().is_some() && known.iter().all(|other| other.id() != one.id());
-        if self.rivals(&case)?.iter().any(is_refunded) {
-            return Err(Failure::Refused(Refusal {
-text_ru: "Этот платёж заявлен к возврату в другом деле. Чтобы его зачесть, руководитель отменяет то заявление. Если это другая квитанция, допишите к номеру её дату".into(),
-text_en: "Another case has applied for this payment's refund, which a head can cancel. If this is another receipt, add its date to the number".into(),
-..refuse(PAYMENT_CONFLICT) }));
-        }
-        Ok(())
-    }
-
-    /// Returns a warning for staff if a payment is overspent. An outside system learns nothing about other cases.
-    /// The change is committed by now, so a failed read warns too.
-    pub(super) fn reuse_warning(&self, case: &Result<Case>) -> Option<String> {
-        let is_sound =
-            || case.as_ref().is_ok_and(|case| self.rivals(case).is_ok_and(|rivals| rivals.is_empty()));
-        (!crate::access::grants::is_outside(self.caller()) && !is_sound())
-            .then(|| PAYMENT_REUSED.code.to_owned())
     }
 }
 
@@ -134,14 +64,48 @@ pub(super) async fn put(call: WriteCall, message: v1::PutPaymentRequest) -> Resu
         assessed: message.assessed_kopecks,
     };
     let command = ledger::Command::Pay(change).into();
-    call.expect_unrefunded(&message.case_id, &command).await?;
-    let (_, meta) = call.command_to::<Case>(case_ref(&message.case_id)?, command).await?;
-    let case = call.case_after(&message.case_id, meta.as_ref()).await;
-    Ok(v1::PutPaymentResponse {
-        meta,
-        warnings: Vec::from_iter(call.reuse_warning(&case)),
-        paid_kopecks: case?.paid_kopecks(),
-    })
+    match call.command_to::<Case>(case_ref(&message.case_id)?, command).await? {
+        (Reply::Judged { paid_kopecks, is_disputed, .. }, meta) => {
+            Ok(v1::PutPaymentResponse { meta, paid_kopecks, warnings: call.dispute_warning(is_disputed) })
+        }
+        _ => Err(unexpected_reply()),
+    }
+}
+
+pub(super) async fn settle_dispute(
+    call: NodeWrite,
+    message: v1::SettleDisputeRequest,
+) -> Result<v1::SettleDisputeResponse> {
+    let command = ledger::Command::SettleDispute { reference: message.reference, overrule: message.overrule };
+    match call.command_to::<Case>(case_ref(&message.case_id)?, command.into()).await? {
+        (Reply::Judged { is_disputed, .. }, meta) => {
+            Ok(v1::SettleDisputeResponse { meta, warnings: call.dispute_warning(is_disputed) })
+        }
+        _ => Err(unexpected_reply()),
+    }
+}
+
+impl Backend {
+    /// Returns a case's disputed payments, each with the cases that hold it now.
+    pub(super) fn disputes(&self, case: &Case) -> Result<Vec<v1::PaymentDispute>> {
+        if !case.has_claim(Standing::Disputed) {
+            return Ok(Vec::new());
+        }
+        let (others, world) = (self.claimants(case)?.cases, self.query.world());
+        let disputed =
+            case.payments().into_iter().filter(|one| case.claim_on(one).standing == Standing::Disputed);
+        let dispute = |payment: Payment| {
+            let numbers = case
+                .rivals(&payment, &others, &world.catalogue)
+                .into_iter()
+                .filter_map(|one| one.head().public_number());
+            v1::PaymentDispute {
+                case_numbers: numbers.map(|number| number.to_string()).collect(),
+                reference: payment.reference,
+            }
+        };
+        Ok(disputed.map(dispute).collect())
+    }
 }
 
 pub(super) async fn cancel_refund(
@@ -207,8 +171,6 @@ pub(crate) fn describe(record: &FeeRecord, language: Language) -> EventText {
     )
 }
 
-/// The number of cases with one payment that are read.
-const SAME_PAYMENT_MAX: usize = 2 * okno_application::limits::BATCH_MAX;
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -4,6 +4,7 @@ pub(crate) mod answers;
 pub(crate) mod convert;
 pub(crate) mod corrections;
 pub(crate) mod fee;
+mod gate;
 pub(crate) mod obligations;
 pub(crate) mod old_numbers;
 mod own;
@@ -146,6 +147,7 @@ pub fn routes(routes: &mut Routes) {
         .online()
         .unary(list_internal_requests)
         .write(fee::cancel_refund)
+        .write(fee::settle_dispute)
         .write(plans::move_case)
         .write(papers::move_papers)
         .write(papers::recall)
@@ -270,6 +272,7 @@ async fn get_case(call: ReadCall, message: v1::GetCaseRequest) -> Result<v1::Get
         None => {
             if let Some(ledger) = &mut whole.ledger {
                 let (others, scope) = (call.batch_beside(&case.value)?, call.scope()?);
+                ledger.disputes = call.disputes(&case.value)?;
                 ledger.batch =
                     others.iter().filter(|one| scope.covers_case(one)).map(convert::summary).collect();
             }

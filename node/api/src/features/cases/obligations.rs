@@ -67,5 +67,7 @@ pub(super) fn ledger(case: &Case, catalogue: &Catalogue) -> v1::CaseLedger {
         has_act: ledger.moves.iter().any(|one| one.cause == Cause::Clerk),
         result_returnable: case.can_return_result(),
         batch: Vec::new(),
+        disputes: Vec::new(),
+        answers_outdated: case.has_outdated_answers() && (case.takes_answers() || case.is_correctable()),
     }
 }

@@ -9,6 +9,7 @@ use crate::{
     wire::term_from,
 };
 use okno_domain::{
+    case::ledger::claims::Standing,
     case::{
         Case,
         ledger::{
@@ -96,6 +97,17 @@ pub(crate) fn describe(entry: &Entry, language: Language) -> EventText {
             },
             note.text.clone(),
         ),
+        Entry::Judged(claim) => (
+            "payment_judged",
+            match claim.standing {
+                Standing::Granted => ("Платёж зачтён", "the payment is granted"),
+                Standing::Disputed => ("Платёж занят другим делом", "another case holds the payment"),
+                Standing::Claimed | Standing::Earlier => {
+                    ("Платёж отправлен на сверку", "the payment is compared again")
+                }
+            },
+            claim.reference.clone(),
+        ),
         Entry::Indexed { .. } => {
             return event_text(
                 "keys_listed",
@@ -171,7 +183,12 @@ pub(super) async fn list(
     let call = call.read_barrier(message.read.as_ref()).await?;
     let office = call.readable_office(&message.office).await?;
     call.record_read(&format!("list papers office={office}"))?;
-    let key = if message.to_send { List::ToSend } else { List::ToReturn }.key(&office);
+    let list = match (message.disputed, message.to_send) {
+        (true, _) => List::Disputed,
+        (false, true) => List::ToSend,
+        (false, false) => List::ToReturn,
+    };
+    let key = list.key(&office);
     let page = call.page(0, PAGE, &key, &message.page_token)?;
     let after = page.after.as_deref().map(super::cursor_from).transpose()?;
     let (found, world) = (

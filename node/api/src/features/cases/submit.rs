@@ -106,6 +106,7 @@ impl WriteCall {
                 left => further(&self.request, left),
             };
             let (reply, written) = self.with_request(own).command_to::<Case>(target.clone(), command).await?;
+            warnings.extend(self.dispute_warning(matches!(reply, Reply::Judged { is_disputed: true, .. })));
             warnings.extend(reply.into_warnings());
             meta = written;
         }
@@ -133,7 +134,6 @@ pub(super) async fn submit(
     opening.details.batch = typed::line(&message.batch);
     let documents = call.submitted_documents(message.documents).await?;
     let record = message.fee.map(|fee| fee::record_from(&call, &fee));
-    let is_paid = record.as_ref().is_some_and(|record| record.paid_kopecks > 0);
     call.ensure_key().await;
     let verdict = call.judge_opening((&opening.office, &opening.service), &json, edition).await?;
     if !message.case_id.is_empty() {
@@ -143,17 +143,6 @@ pub(super) async fn submit(
 
     let applicants = opening.applicants.clone();
     let case_bytes_max = call.files.settings.case_bytes_max.as_u64();
-    if is_paid {
-        let payment = Submission {
-            opening: Arc::new(opening.clone()),
-            documents: Vec::new(),
-            fee: record.clone(),
-            case_bytes_max,
-            is_final: false,
-            key: String::new(),
-        };
-        call.expect_unrefunded(&target.id, &Command::Submit(Box::new(payment))).await?;
-    }
     let is_keyed =
         message.case_id.is_empty() && is_outside(call.caller()) && call.platform.level() >= level::LEDGERS;
     let submission = |answers| Submission {
@@ -176,9 +165,6 @@ pub(super) async fn submit(
         return Err(unexpected_reply());
     };
     warnings.extend(people::doubts(&applicants));
-    if is_paid {
-        warnings.extend(call.reuse_warning(&call.case_after(&target.id, meta.as_ref()).await));
-    }
 
     // The acceptance is a commit of its own, because an offline office's acceptance is replayed even where its draft is not.
     if message.accept && state == State::Draft {

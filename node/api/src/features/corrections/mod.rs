@@ -100,9 +100,7 @@ async fn correct_result(
 }
 
 async fn annul_case(call: NodeWrite, message: v1::AnnulCaseRequest) -> Result<v1::AnnulCaseResponse> {
-    let cases = call.with_related(&message.case_id).await?;
-    let mut plan = cases[0].plan_leaving(&cases[1..]);
-    plan.push((cases[0].id().to_owned(), Action::Annul.because(typed::line(&message.reason))));
-    let (_, meta) = call.run_plan(cases, plan).await?;
+    let command = Action::Annul.because(typed::line(&message.reason));
+    let (_, meta) = call.command_to::<Case>(case_ref(&message.case_id)?, command).await?;
     Ok(v1::AnnulCaseResponse { meta })
 }

@@ -43,14 +43,14 @@ pub fn fee(case: &Case, catalogue: &Catalogue) -> data::Fee {
         } else {
             written(due.kopecks)
         },
-        paid: if_any(case.paid_kopecks()),
+        paid: if_any(balance.paid - balance.disputed),
         refundable: if_any(balance.refundable),
         payer: case.parties().get(case.payer(catalogue) - 1).map(|party| party.name()).unwrap_or_default(),
         exemption: exemption.map(|exemption| exemption.name.ru.clone()).unwrap_or_default(),
         status: String::from(match due.status {
             FeeStatus::Unknown => "сведений об оплате нет",
             FeeStatus::Unassessed => "сумма ещё не рассчитана",
-            FeeStatus::Due if balance.paid > balance.applied => "оплачено не полностью",
+            FeeStatus::Due if balance.paid > balance.applied + balance.disputed => "оплачено не полностью",
             FeeStatus::Due => "не оплачено",
             FeeStatus::Exempt => "не взимается",
             FeeStatus::Paid => "оплачено",

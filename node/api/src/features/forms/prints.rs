@@ -172,6 +172,7 @@ pub(crate) async fn print(
     if form == Form::Fee {
         case.expect_payable(&world.catalogue).map_err(Failure::Refused)?;
     }
+    let case = if form == Form::Refund { call.as_judged(case.clone())? } else { case.clone() };
     let balance = case.balance(&world.catalogue);
     if form == Form::Refund {
         if let Some(known) = case.refunds().last().filter(|_| balance.refundable == 0) {
@@ -179,17 +180,6 @@ pub(crate) async fn print(
             return Ok(v1::PrintCaseFormResponse { sheet, print, ..Default::default() });
         }
         case.expect_refundable(&world.catalogue).map_err(Failure::Refused)?;
-        if let Some(number) = call.rivals(&case)?.first().map(crate::features::cases::convert::number) {
-            let other =
-                if number.is_empty() { "в незаконченном приёме" } else { &number };
-            let russian = format!(
-                "Этот платёж зачтён в другом деле ({other}). Если он общий, впишите на вкладке «Пошлина» всю его сумму и долю каждого дела"
-            );
-            return Err(Failure::Refused(not_due(
-                &russian,
-                "a payment whose total covers the shares of all cases",
-            )));
-        }
     }
     let wants_blank = form == Form::Application && message.official_blank;
     let version = if wants_blank { call.blank_version(&case)? } else { None };

@@ -1,15 +1,17 @@
 //! The fee of a case: the sum due, and recording an exemption or the payment.
 
 use super::{catalogue::Catalogue, documents::accepts_documents};
-use crate::{prelude::*, visit::LEDGERS_LEVEL};
+use crate::{
+    prelude::*,
+    visit::{CLAIMS_LEVEL, LEDGERS_LEVEL},
+};
 use okno_client::v1::FeeStatus;
 
 pub fn routes() -> Pages {
-    Pages::new().route("/cases/{id}/fee", CLERKS, post(record)).route(
-        "/cases/{id}/fee/cancel-refund",
-        CLERKS,
-        post(cancel_refund),
-    )
+    Pages::new()
+        .route("/cases/{id}/fee", CLERKS, post(record))
+        .route("/cases/{id}/fee/cancel-refund", CLERKS, post(cancel_refund))
+        .route("/cases/{id}/fee/dispute", CLERKS, post(settle_dispute))
 }
 
 pub fn status(l: Language, fee: &v1::CaseFee, unpaid_kopecks: u64) -> Markup {
@@ -81,6 +83,25 @@ fn payment_form(
     }
 }
 
+/// Renders a payment that other cases hold, with the ways to end the dispute.
+fn dispute(signed: &SignedIn, case: &v1::Case, dispute: &v1::PaymentDispute) -> Markup {
+    let (l, action) = (signed.l, format!("/cases/{}/fee/dispute", case.case_id));
+    let reference = html! { input type="hidden" name="reference" value=(dispute.reference); };
+    html! {
+        p.note.dispute {
+            (l.t("Платёж ", "The payment ")) (dispute.reference) (l.t(" не зачтён: он записан в другом деле", " does not count, because another case has it"))
+            @for number in &dispute.case_numbers { ", " (labels::number(number)) }
+            (l.t(". Исправьте его здесь или там. Если он общий, впишите всю его сумму и долю каждого дела.", ". Correct it here or there. If they share it, enter its whole sum and the share of each case."))
+        }
+        @if !signed.visit.is_offline() {
+            (action_form(&action, l.t("Сверить снова", "Compare again"), "", "second", reference.clone()))
+            @if signed.is(Role::Head) {
+                (action_form(&action, l.t("Это другая квитанция: зачесть", "This is another receipt: count it"), "", "small", html! { (reference) input type="hidden" name="overrule" value="1"; }))
+            }
+        }
+    }
+}
+
 pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Markup {
     let (l, Some(fee)) = (signed.l, &case.fee) else { return html! {} };
     let exemptions = catalogue.service.fee.iter().flat_map(|fee| &fee.exemptions);
@@ -124,6 +145,7 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Mar
                 }
                 @if let Some(payer) = payer { dt { (l.t("Платит", "Payer")) } dd { (payer.name) } }
             }
+            @for one in &ledger.disputes { (dispute(signed, case, one)) }
             @if owed.refundable_kopecks > 0 {
                 @let label = format!("{} {}", l.t("Заявление о возврате", "Apply for a refund of"), labels::roubles(owed.refundable_kopecks));
                 (action_form(&format!("/cases/{}/prints", case.case_id), &label, "", "second", html! { input type="hidden" name="form" value="refund"; }))
@@ -158,6 +180,7 @@ struct Payment {
     earlier_reference: String,
     earlier_kopecks: u64,
     print: u32,
+    overrule: String,
 }
 
 impl Payment {
@@ -271,6 +294,44 @@ async fn check_earlier(signed: &SignedIn, id: &str, request: &str, references: &
         }
     }
     Ok(())
+}
+
+async fn settle_dispute(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Payment>) -> PageResult {
+    let request = v1::SettleDisputeRequest {
+        meta: forms::meta(&form.request, 0),
+        case_id: id.clone(),
+        reference: form.reference,
+        overrule: !form.overrule.is_empty(),
+    };
+    let warnings = signed.call(request).await?.warnings;
+    Ok(super::remarks::then(&signed, &warnings, &format!("/cases/{id}#fee")))
+}
+
+/// Renders the office's cases with a disputed payment, oldest first.
+pub async fn work_list(signed: &SignedIn) -> PageResult<Markup> {
+    if !signed.has_level(CLAIMS_LEVEL) || signed.visit.is_offline() {
+        return Ok(html! {});
+    }
+    let (l, office) = (signed.l, signed.office()?.code.clone());
+    let found =
+        signed.call(v1::ListPaperWorkRequest { office, disputed: true, ..Default::default() }).await?;
+    Ok(html! {
+        @if !found.cases.is_empty() {
+            section #disputes {
+                h2 { (l.t("Спорные платежи", "Disputed payments")) }
+                table {
+                    (columns(l, &[Column::Text("Дело", "Case"), Column::Text("Заявитель", "Applicant")]))
+                    tbody { @for case in &found.cases { tr {
+                        th scope="row" { a href={ "/cases/" (case.case_id) "#fee" } {
+                            @if case.number.is_empty() { (l.t("ещё не принято", "not accepted yet")) } @else { (labels::number(&case.number)) }
+                        } }
+                        td { (case.applicant) }
+                    } } }
+                }
+                @if !found.next_page_token.is_empty() { p { (l.t("Остальные появятся, когда будут разобраны эти.", "The others appear once these are settled.")) } }
+            }
+        }
+    })
 }
 
 async fn cancel_refund(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Payment>) -> PageResult {

@@ -6,7 +6,7 @@ mod applicant;
 pub mod catalogue;
 mod correct;
 pub mod documents;
-mod fee;
+pub mod fee;
 pub mod find;
 mod from_answer;
 mod handing_out;

@@ -152,7 +152,13 @@ pub async fn work_list(signed: &SignedIn, to_send: bool, token: &str) -> PageRes
     }
     let (l, office) = (signed.l, signed.office()?.code.clone());
     let found = signed
-        .call(v1::ListPaperWorkRequest { read: None, office, to_send, page_token: token.to_owned() })
+        .call(v1::ListPaperWorkRequest {
+            read: None,
+            office,
+            to_send,
+            page_token: token.to_owned(),
+            disputed: false,
+        })
         .await?;
     Ok(html! {
         @if !found.cases.is_empty() {

@@ -9,8 +9,8 @@ fn wording(l: Language, warning: &str) -> Option<&'static str> {
             "The new party has the old one's document, date of birth or contacts. Correct them unless they are its own.",
         ),
         reason::PAYMENT_REUSED => l.t(
-            "Этот платёж уже записан в другом деле. Проверьте, что его хватает на оба. Если он общий, впишите всю его сумму и долю каждого дела.",
-            "Another case has this payment too. Check that it covers both.",
+            "Этот платёж уже записан в другом деле. Проверьте его на вкладке «Пошлина». Если он общий, впишите всю его сумму и долю каждого дела.",
+            "Another case has this payment too. Check it on the Fee tab.",
         ),
         reason::EXEMPTION_REMOVED => l.t(
             "Плательщик сменился, поэтому льгота снята.",

@@ -104,6 +104,7 @@ async fn render_at(signed: &SignedIn, outcome: &ScanOutcome, token: &str) -> Pag
                 (waiting(signed, &titles, &sets, &listed.transfers))
             }
             (papers::work_list(signed, true, token).await?)
+            (crate::screens::cases::fee::work_list(signed).await?)
         }
         @if !unclaimed.is_empty() {
             section #unclaimed {

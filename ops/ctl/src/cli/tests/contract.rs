@@ -122,6 +122,7 @@ const LINES: &[(&str, &str)] = &[
     ("CorrespondenceService/RecordAnswer", "request answer CASE 1 --answer Да --by fax"),
     ("LedgerService/PutPayment", "call LedgerService/PutPayment"),
     ("LedgerService/CancelRefund", "call LedgerService/CancelRefund"),
+    ("LedgerService/SettleDispute", "call LedgerService/SettleDispute"),
     ("LedgerService/MoveCase", "call LedgerService/MoveCase"),
     ("LedgerService/MovePapers", "call LedgerService/MovePapers"),
     ("LedgerService/RecallPapers", "call LedgerService/RecallPapers"),

@@ -92,7 +92,12 @@ impl Case {
 
     /// Refuses an application for a refund unless something may be refunded.
     pub fn expect_refundable(&self, catalogue: &Catalogue) -> Result<(), Refusal> {
-        match self.balance(catalogue).refundable {
+        let balance = self.balance(catalogue);
+        match balance.refundable {
+            0 if balance.disputed > 0 => Err(not_due(
+                "Этот платёж зачтён в другом деле. Если он общий, впишите на вкладке «Пошлина» всю его сумму и долю каждого дела",
+                "a payment whose total covers the shares of all cases",
+            )),
             0 => Err(not_due(
                 "Возвращать нечего: в деле нет неиспользованных денег",
                 "a paid case that was withdrawn or overpaid",

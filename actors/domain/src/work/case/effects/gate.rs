@@ -7,8 +7,8 @@
 
 use crate::{
     case::{
-        Advanced, Case, Command, Event, FeeRecord, Reply, State, Step, notices, outbound::BODIES_TIMER,
-        parties::identity::ID_MAX, timers,
+        Advanced, Case, Command, Event, FeeRecord, Reply, State, Step, ledger::Entry, notices,
+        outbound::BODIES_TIMER, parties::identity::ID_MAX, timers,
     },
     entity::{Context, Decision, Entity, EventMeta, Kind, Send, TimerChange},
     level,
@@ -122,6 +122,7 @@ impl Case {
                         .unwrap_or_default(),
                 );
                 gate.add(self.implied_moves(&gate.after, command, context));
+                gate.add(self.claims_after(&gate.after, context));
                 gate.add(gate.after.relist(context));
                 gate.add(
                     gate.after.missing_search_rows(context.level).filter(|_| self.root.opened.is_none()),
@@ -190,6 +191,11 @@ impl Gate<'_> {
                     kept.join(", ")
                 ));
             }
+        }
+        // Answers that a command states anew are those of the new parties. Refilled ones follow only the party's details.
+        let is_answered = command.is_some_and(|own| own.opening().is_some() && own.answers().is_some());
+        if !left.is_empty() && !is_answered && level::allows(self.context.level, level::CLAIMS) {
+            self.add(self.after.answers().map(|answers| Entry::AnswersOutdated(answers.body.number).into()));
         }
         // An exemption is the payer's own. A submission states it anew.
         let payer = |all: &[Party], case: &Case| {

@@ -7,7 +7,7 @@
 //! read the form. The case only checks that they were validated against the right form.
 
 use crate::{
-    case::{Case, Event, Reply, State, check, decide::done},
+    case::{Case, Event, Reply, State, check, decide::done, ledger::Entry},
     catalogue::{Catalogue, Route, Service},
     entity::{BodyWrite, Context, Decision, Refusal},
     exchange::{BODY_BYTES_MAX, BodyRef, Content},
@@ -136,6 +136,23 @@ impl Case {
         self.state() == State::Draft || self.returned().is_some()
     }
 
+    /// Returns true if the answers were given before a party left, so that they may be about that party.
+    pub fn has_outdated_answers(&self) -> bool {
+        self.answers().is_some_and(|answers| answers.body.number <= self.ledger().outdated_answers)
+    }
+
+    /// Refuses to pass a case on while its answers are outdated and can still be saved again.
+    pub(crate) fn expect_current_answers(&self) -> Result<(), Refusal> {
+        if self.has_outdated_answers() && self.is_correctable() {
+            return Err(crate::case::amend::explained(
+                ANSWERS_INVALID,
+                "Участник сменился, а в заявлении остались прежние ответы. Проверьте и сохраните их заново",
+                "A party has changed, and the application still has the earlier answers: check them and save them again",
+            ));
+        }
+        Ok(())
+    }
+
     /// Decides new answers to the form of `service`.
     pub(crate) fn put_answers(
         &self,
@@ -157,7 +174,7 @@ impl Case {
             (own.edition, own.body.sha256, &own.notes.facts)
                 == (stored.edition, stored.body.sha256, &stored.notes.facts)
         });
-        let event = (!same).then(|| Event::AnswersPut(Box::new(stored)));
+        let event = (!same || self.has_outdated_answers()).then(|| Event::AnswersPut(Box::new(stored)));
         Ok(done(event.into_iter().collect(), Reply::None))
     }
 
@@ -175,7 +192,9 @@ impl Case {
             && let Some(service) = context.catalogue.edition(&self.root.service, own.edition.number)
         {
             let stored = self.stored_answers(&refilled.answers, service, context)?;
+            let outdated = self.has_outdated_answers().then_some(Entry::AnswersOutdated(stored.body.number));
             decision.events.push(Event::AnswersPut(Box::new(stored)));
+            decision.events.extend(outdated.map(Event::from));
         }
         Ok(decision)
     }

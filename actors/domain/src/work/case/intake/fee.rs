@@ -92,11 +92,12 @@ impl Case {
 
     fn fee_under(&self, service: &Service, needs: &Requirements) -> Option<CaseFee> {
         let none = FeeRecord::default();
-        Some(self.assess(service.details.fee.as_ref()?, needs, self.root.fee.as_deref().unwrap_or(&none)))
+        let record = self.root.fee.as_deref().unwrap_or(&none);
+        Some(self.assess(service.details.fee.as_ref()?, needs, record, self.disputed_kopecks()))
     }
 
     /// Calculates the sum due, and compares the record with it.
-    fn assess(&self, fee: &Fee, needs: &Requirements, record: &FeeRecord) -> CaseFee {
+    fn assess(&self, fee: &Fee, needs: &Requirements, record: &FeeRecord, disputed: u64) -> CaseFee {
         let exemption = fee.exemptions.iter().find(|exemption| exemption.code == record.exemption);
         let (left, fact) = (exemption.map(|one| one.kopecks), self.value_fact());
         let assessed = self.ledger().money.assessed.as_ref().filter(|(basis, _)| basis == fact);
@@ -111,7 +112,9 @@ impl Case {
         let status = match (kopecks, record.checked) {
             _ if is_unassessed => FeeStatus::Unassessed,
             (0, _) => FeeStatus::Exempt,
-            _ if record.paid_kopecks.saturating_sub(applied) < kopecks => FeeStatus::Due,
+            _ if record.paid_kopecks.saturating_sub(applied).saturating_sub(disputed) < kopecks => {
+                FeeStatus::Due
+            }
             (_, true) => FeeStatus::Paid,
             (_, false) => FeeStatus::Unchecked,
         };
@@ -156,6 +159,17 @@ impl Case {
         (fits && new.share < fee.kopecks + balance.applied && given.exemption == fee.exemption).then_some(new)
     }
 
+    /// Returns true if the caller's record may take the place of this payment. Without a known reporter, a payment that the ledger
+    /// lists counts as a clerk's.
+    fn may_replace(&self, payment: &Payment, context: &Context<'_>) -> bool {
+        let by = &context.origin.principal;
+        by.kind == "operator"
+            || match self.claim_on(payment).reporter {
+                Some(reporter) => reporter == *by,
+                None => self.ledger().money.payments.iter().all(|own| own.reference != payment.reference),
+            }
+    }
+
     pub(crate) fn record_fee(
         &self,
         given: &FeeRecord,
@@ -168,6 +182,19 @@ impl Case {
         let (exemption, reference) = (fee.exemption(&given.exemption)?, given.reference.trim());
         if self.root.fee.as_ref().is_none_or(|own| own.reference != reference) {
             expect_line("reference", &given.reference, limits::CODE_MAX)?;
+        }
+        // An outside system replaces only what it has reported itself.
+        let (own, foreign): (Vec<_>, Vec<_>) =
+            self.payments().into_iter().partition(|one| self.may_replace(one, context));
+        if !foreign.is_empty() && self.top_up(given, context.catalogue).is_none() {
+            let payment = Payment {
+                reference: reference.to_owned(),
+                share: given.paid_kopecks,
+                total: 0,
+                checked: false,
+            };
+            let replaces = Vec::from_iter(own.iter().map(|one| one.reference.as_str())).join(", ");
+            return self.pay(&PaymentChange { payment, replaces, ..PaymentChange::default() }, context);
         }
         if let Some(payment) = self.top_up(given, context.catalogue) {
             return self.pay(&PaymentChange { payment, ..PaymentChange::default() }, context);
@@ -186,6 +213,7 @@ impl Case {
             fee,
             &self.requirements_on(service, check::today(&self.root.office, context)),
             &record,
+            0,
         );
         if !reference.is_empty() && assessed.status == FeeStatus::Due {
             return Err(refuse(FEE_UNDERPAID)

@@ -3,10 +3,12 @@
 //! Each fact has one reader, which also answers for a case without a ledger. A replay never adopts an office's entries: it decides
 //! their commands again, and the gate derives the rest.
 
+pub mod claims;
 pub mod custody;
 pub mod money;
 mod moves;
 pub mod plans;
+pub mod rehearsal;
 pub mod subject;
 
 use crate::{
@@ -20,8 +22,10 @@ use crate::{
     people::applicant_key,
     refusal::{CASE_LIMIT, refuse},
     rows::ApplicantKey,
+    since::Since,
     validators::expect_line,
 };
+use claims::{Claim, Standing, Verdict};
 use custody::{Holder, Item, Move, Ticks};
 use money::{Money, Payment, PaymentChange};
 use serde::{Deserialize, Serialize};
@@ -48,6 +52,12 @@ pub enum Command {
     ReturnResult { reason: String, term: Term },
     /// Takes a step, with the originals that a hand-out returns, or with what a suspension needs. The reply is [`Reply::Advanced`].
     Step { step: Step, ticks: Option<Ticks>, needed: String },
+    /// Records the verdicts on claims. Issued by nodes. The reply is [`Reply::Judged`].
+    Judge(Vec<Verdict>),
+    /// A void case gives up a payment that another case is granted, unless it has applied for other refunds than these. Issued by nodes.
+    Yield { reference: String, applied: u64 },
+    /// Has a disputed payment judged again, or lets a head grant it. The reply is [`Reply::Judged`].
+    SettleDispute { reference: String, overrule: bool },
 }
 
 impl From<Command> for case::Command {
@@ -90,6 +100,10 @@ pub enum List {
     Channel,
     /// The cases about a cadastral number.
     Object,
+    /// The cases of the region with a claim that awaits its verdict.
+    Claimed,
+    /// An office's cases with a disputed payment that they need.
+    Disputed,
 }
 
 impl List {
@@ -125,6 +139,12 @@ pub enum Entry {
     Indexed {
         applicants: u32,
     },
+    /// The claims on all payments, after those have changed.
+    Claims(Vec<Claim>),
+    /// One claim has got another standing.
+    Judged(Claim),
+    /// The answers with this body number were given before a party left.
+    AnswersOutdated(u64),
 }
 
 impl From<Entry> for Event {
@@ -142,6 +162,11 @@ pub struct Ledger {
     pub order: Option<Order>,
     pub lists: Lists,
     pub indexed: bool,
+    #[serde(with = "Since::<12>")]
+    pub claims: Vec<Claim>,
+    /// The body number of the last answers that were given before a party left, or 0.
+    #[serde(with = "Since::<12>")]
+    pub outdated_answers: u64,
 }
 
 impl Case {
@@ -160,6 +185,14 @@ impl Case {
             Entry::Submitted(order) => ledger.order = Some(order),
             Entry::Listed(lists) => ledger.lists = lists,
             Entry::Indexed { .. } => ledger.indexed = true,
+            Entry::Claims(claims) => ledger.claims = claims,
+            Entry::Judged(claim) => {
+                match ledger.claims.iter_mut().find(|own| own.reference == claim.reference) {
+                    Some(own) => *own = claim,
+                    None => ledger.claims.push(claim),
+                }
+            }
+            Entry::AnswersOutdated(number) => ledger.outdated_answers = number,
         }
     }
 
@@ -210,6 +243,11 @@ impl Case {
         match command {
             Command::Pay(change) => self.pay(change, context),
             Command::CancelRefund { print } => self.cancel_refund(*print, context),
+            Command::Judge(verdicts) => Ok(self.judge(verdicts, context)),
+            Command::Yield { reference, applied } => self.yield_payment(reference, *applied, context),
+            Command::SettleDispute { reference, overrule } => {
+                self.settle_dispute(reference, *overrule, context)
+            }
             Command::Give { to, shares } => self.give(to, shares, context),
             Command::Take { from, shares } => self.take(from, shares, context),
             Command::Move { items, to, note, seen } => self.move_papers(items, to, note, *seen, context),
@@ -237,6 +275,8 @@ impl Case {
             (List::Recalled, authority, self.is_recalled()),
             (List::Batch, batch, !batch.is_empty()),
             (List::Object, self.object(), !self.object().is_empty()),
+            (List::Claimed, "", self.has_claim(Standing::Claimed)),
+            (List::Disputed, office, self.has_claim(Standing::Disputed) && !self.is_void()),
         ];
         let references =
             self.root.fee.iter().flat_map(|fee| fee.reference.split(',').take(money::PAYMENTS_MAX).skip(1));

@@ -2,7 +2,7 @@
 //!
 //! Invariants:
 //!
-//! - paid = used + refundable + applied for + moved.
+//! - paid = used + refundable + applied for + moved + disputed.
 //! - `Root::fee` is the sum of the payments. After `RecordFee` has replaced it, it is the only payment.
 
 use super::{Entry, nothing};
@@ -72,6 +72,8 @@ pub struct Balance {
     /// The sum of the applications for a refund.
     pub applied: u64,
     pub moved: u64,
+    /// What other cases hold of the payments.
+    pub disputed: u64,
 }
 
 impl Payment {
@@ -140,13 +142,16 @@ impl Case {
                 kopecks => applied.saturating_add(kopecks),
             },
         );
-        let (held, used) = (paid.saturating_sub(applied).saturating_sub(moved), used(self.is_withdrawn()));
+        let left = paid.saturating_sub(applied).saturating_sub(moved);
+        let disputed = self.disputed_kopecks().min(left);
+        let (held, used) = (left - disputed, used(self.is_withdrawn()));
         Balance {
             paid,
             unpaid: used.saturating_sub(held),
             refundable: held.saturating_sub(used),
             applied,
             moved,
+            disputed,
         }
     }
 
@@ -168,33 +173,6 @@ impl Case {
             .values()
             .flatten()
             .filter(|one| one.is_same(payment))))
-    }
-
-    /// Returns the other cases together with which this one claims more of a payment than was paid. Without a total, only a batch may share one.
-    pub fn rivals<'a>(&self, others: &'a [Self], catalogue: &Catalogue) -> Vec<&'a Self> {
-        let mut rivals = Vec::new();
-        for own in self.payments().iter().filter(|own| self.kept_of(own) > 0) {
-            let (mut total, mut claimed, mut sharers) = (own.total, self.kept_of(own), Vec::new());
-            for other in others.iter().filter(|other| other.id != self.id) {
-                for payment in other.payments().iter().filter(|one| one.is_same(own)) {
-                    // A mistaken case or an abandoned draft claims only what it has promised to refund.
-                    let is_void = other.is_annulled() || other.is_withdrawn() && other.root.due.is_none();
-                    let share = other.kept_of(payment).min(if is_void {
-                        other.balance(catalogue).applied
-                    } else {
-                        u64::MAX
-                    });
-                    (total, claimed) = (total.max(payment.total), claimed.saturating_add(share));
-                    sharers.extend((share > 0).then_some(other));
-                }
-            }
-            rivals.extend(
-                sharers
-                    .into_iter()
-                    .filter(|other| claimed > total && (total > 0 || !self.shares_batch_with(other))),
-            );
-        }
-        rivals
     }
 
     /// Refuses a paid sum that would not cover what has been applied for or moved.

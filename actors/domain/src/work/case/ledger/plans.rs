@@ -4,12 +4,13 @@
 
 use super::{
     Command as Ledger,
+    claims::Standing,
     custody::{Holder, Item, Ticks},
     money::{Payment, sum},
     moves::conflict,
 };
 use crate::{
-    case::{Case, Command, State, Step, StepKind, amend::explained, notices::Addresses},
+    case::{Case, Command, State, Step, amend::explained, notices::Addresses},
     catalogue::Catalogue,
     entity::{Principal, Refusal},
     refusal::{CORRECTION_IMPOSSIBLE, FIELD_INVALID},
@@ -63,7 +64,7 @@ impl Case {
         self.ledger().money.taken.as_ref().map(|(from, _)| from.as_str())
     }
 
-    fn order(&self, command: impl Into<Command>) -> (String, Command) {
+    pub(super) fn order(&self, command: impl Into<Command>) -> (String, Command) {
         (self.id.to_string(), command.into())
     }
 
@@ -105,7 +106,7 @@ impl Case {
         plan
     }
 
-    /// Plans a step. `related` are the other cases of the batch, and the case that this one continues.
+    /// Plans a step that the clerk takes in several cases. `related` are the other cases of the batch.
     pub fn plan_step(&self, intent: Intent, related: &[Self]) -> Result<Plan, Refusal> {
         let (Intent { step, with, ticks, needed }, mut plan) = (intent, Plan::new());
         let mut returned =
@@ -140,23 +141,6 @@ impl Case {
                     );
                 }
                 plan.push(other.order(Command::Advance { step: step.clone() }));
-            }
-        }
-        if step.kind() == StepKind::Withdraw {
-            plan.extend(self.plan_leaving(related));
-        } else if self.state() == State::Draft && step.kind() != StepKind::RefuseAcceptance {
-            for old in related.iter().filter(|old| Some(old.id()) == self.moved_from()) {
-                let is_gone = |item| {
-                    old.last_move(item)
-                        .is_some_and(|last| matches!(last.to, Holder::Recipient | Holder::Lost))
-                };
-                if old.twins_in(self).into_iter().any(|(own, _)| is_gone(own)) {
-                    return conflict(
-                        "По аннулированному делу оригиналы уже возвращены или утрачены. Уберите их на шаге «Документы». Если их принесли снова, запишите в том деле «Поступили в МФЦ»",
-                        "The annulled case has returned or lost some of these originals: leave them out, or record their arrival there",
-                    );
-                }
-                plan.extend(old.pass_originals(self));
             }
         }
         let is_plain = ticks.is_none() && needed.is_empty();
@@ -201,29 +185,46 @@ impl Case {
         Ok(plan)
     }
 
-    /// Plans what precedes a withdrawal or an annulment. A draft gives back the money that it took, and the next case of a batch
-    /// takes over the originals and the notices.
-    pub fn plan_leaving(&self, related: &[Self]) -> Plan {
-        let mut usable =
-            related.iter().filter(|one| !one.is_blocked() && !self.is_blocked() && self.is_open());
-        if self.state() == State::Draft {
-            // A payment that the draft has corrected is its own, so it must not count in the annulled case again.
-            let mut taken = self.ledger().money.taken.iter().flat_map(|(_, references)| references);
-            let is_intact = taken.all(|one| self.payments().iter().any(|own| own.reference == *one));
-            return usable
-                .find(|old| is_intact && Some(old.id()) == self.moved_from())
-                .map(|old| old.plan_shares(self, Vec::new()))
-                .unwrap_or_default();
+    /// Plans that a draft which is accepted takes the originals of the annulled case that it continues.
+    pub(super) fn plan_taking_originals(&self, linked: &[Self]) -> Result<Plan, Refusal> {
+        let Some(old) = linked.iter().find(|old| Some(old.id()) == self.moved_from()) else {
+            return Ok(Plan::new());
+        };
+        let is_gone = |item| {
+            old.last_move(item).is_some_and(|last| matches!(last.to, Holder::Recipient | Holder::Lost))
+        };
+        if old.twins_in(self).into_iter().any(|(own, _)| is_gone(own)) {
+            return conflict(
+                "По аннулированному делу оригиналы уже возвращены или утрачены. Уберите их на шаге «Документы». Если их принесли снова, запишите в том деле «Поступили в МФЦ»",
+                "The annulled case has returned or lost some of these originals: leave them out, or record their arrival there",
+            );
         }
+        Ok(old.pass_originals(self))
+    }
+
+    /// Plans that a draft which ends unaccepted gives back the money that it took.
+    pub(super) fn plan_giving_back(&self, linked: &[Self]) -> Plan {
+        // A payment that the draft has corrected is its own, so it must not count in the annulled case again.
+        let mut taken = self.ledger().money.taken.iter().flat_map(|(_, references)| references);
+        let is_intact = taken.all(|one| self.payments().iter().any(|own| own.reference == *one));
+        let old = linked.iter().find(|old| Some(old.id()) == self.moved_from() && !old.is_blocked());
+        old.filter(|_| is_intact && !self.is_blocked())
+            .map(|old| old.plan_shares(self, Vec::new()))
+            .unwrap_or_default()
+    }
+
+    /// Plans that the next case of a batch takes over the notices of this one, which ends. A withdrawn or annulled case passes on
+    /// its originals too. At a hand-out, the clerk says what happens to them.
+    pub(super) fn plan_leaving(&self, linked: &[Self], is_withdrawn: bool) -> Plan {
         let open = Vec::from_iter(
-            usable.filter(|one| one.is_open() && (self.shares_batch_with(one) || one.refers_to(self))),
+            linked.iter().filter(|one| one.is_open() && !one.is_blocked() && !self.is_blocked()),
         );
         let twin = open.iter().find(|one| one.applicants == self.applicants);
         let Some(next) = twin.or(open.first()) else {
             return Plan::new();
         };
-        let mut plan = self.pass_originals(next);
-        for other in open.iter().filter(|one| one.id != next.id) {
+        let mut plan = if is_withdrawn { self.pass_originals(next) } else { Plan::new() };
+        for other in open.iter().filter(|one| is_withdrawn && one.id != next.id) {
             let refers = other.papers().filter(|(_, holder)| *holder == Holder::Case(self.id.to_string()));
             plan.extend(refers.filter_map(|(item, _)| other.place(item, Holder::Case(next.id.to_string()))));
         }
@@ -283,7 +284,8 @@ impl Case {
             .filter(|_| fits && self.shares_party_with(draft))
             .map_or(0, |fee| fee.kopecks);
         let mut wanted = due.saturating_sub(own).min(self.balance(catalogue).refundable + sum(&given));
-        let shares = payments.iter().filter_map(|one| {
+        let undisputed = payments.iter().filter(|one| self.claim_on(one).standing != Standing::Disputed);
+        let shares = undisputed.filter_map(|one| {
             let share = wanted.min(self.kept_of(one) + sum(given.iter().filter(|own| own.is_same(one))));
             wanted -= share;
             let total = if self.root.details.batch.is_empty() { one.total.max(one.share) } else { one.total };

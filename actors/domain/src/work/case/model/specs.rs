@@ -58,6 +58,10 @@ rows! { Command {
             completes(&[Method::RecallPapers]).since(level::LEDGERS),
         Self::Ledger(own) if matches!(**own, ledger::Command::ReturnResult { .. }) =>
             completes(&[Method::ReturnResult]).since(level::LEDGERS),
+        Self::Ledger(own) if matches!(**own, ledger::Command::Judge(_) | ledger::Command::Yield { .. }) =>
+            completes(&[]).since(level::CLAIMS),
+        Self::Ledger(own) if matches!(**own, ledger::Command::SettleDispute { .. }) =>
+            completes(&[Method::SettleDispute]).since(level::CLAIMS),
         Self::Ledger(_) => completes(&[Method::TakeStep]).since(level::LEDGERS),
         Self::Authority(action) if matches!(**action, crate::case::authority::AuthorityAction::Suspend { .. }) =>
             completes(&[Method::HandleAuthoritySet]).since(level::LEDGERS),

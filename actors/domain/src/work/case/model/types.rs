@@ -556,6 +556,12 @@ pub enum Reply {
         documents: Vec<u32>,
         warnings: Vec<String>,
     },
+    /// What the payments come to after their verdicts.
+    Judged {
+        fee: Option<CaseFee>,
+        paid_kopecks: u64,
+        is_disputed: bool,
+    },
 }
 
 /// The reply to a step, describing the case after it.

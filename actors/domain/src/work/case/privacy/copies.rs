@@ -52,7 +52,10 @@ pub struct Backfill {
 pub enum Audience {
     /// The applicant, if there is no other one whom the text could be about.
     SoleApplicant,
+    /// The party that pays now.
     Payer,
+    /// The party with this id.
+    Party(u32),
     /// Nobody outside the centre, because such texts often name staff. An export counts them.
     Staff,
 }
@@ -228,12 +231,18 @@ impl Case {
                 former
                     .reference
                     .split(", ")
-                    .for_each(|one| all.text("fee.former", "Прежний платёж", one, Payer));
+                    .for_each(|one| all.text("fee.former", "Прежний платёж", one, self.audience_of(former)));
             }
         }
         if let Some(fee) = fee {
             all.text("fee.exemption", "Льгота", &fee.exemption, Payer);
-            fee.reference.split(", ").for_each(|one| all.text("fee.reference", "Платёж", one, Payer));
+            for payment in fee.reference.split(", ") {
+                let own = self
+                    .payments()
+                    .into_iter()
+                    .find(|own| own.reference.split(", ").any(|one| one == payment));
+                all.text("fee.reference", "Платёж", payment, self.audience_of(&own.unwrap_or_default()));
+            }
         }
         for record in prior.iter().chain(steps.iter().chain(revoked).map(|(_, record)| &**record)) {
             let key = |name| format!("steps.{}.{name}", record.number);
@@ -297,6 +306,15 @@ impl Case {
             }
         }
         all
+    }
+
+    /// Returns who may be shown a payment. If its payer is not recorded and a party has left, it may be that party's.
+    pub fn audience_of(&self, payment: &crate::case::ledger::money::Payment) -> Audience {
+        match self.claim_on(payment).payer {
+            0 if self.members().iter().any(Party::is_former) => Audience::Staff,
+            0 => Audience::Payer,
+            id => Audience::Party(id),
+        }
     }
 
     pub(crate) fn recorded_copies(&self) -> impl Iterator<Item = &EntityRef> {

@@ -293,7 +293,9 @@ impl Reply {
                 (print.sheet.applicants, print.signed) = Default::default();
                 print.sheet.file.name.clear();
             }
-            Self::FeeRecorded(fee) => (fee.exemption, fee.reference) = Default::default(),
+            Self::FeeRecorded(fee) | Self::Judged { fee: Some(fee), .. } => {
+                (fee.exemption, fee.reference) = Default::default()
+            }
             Self::DocumentDoubted { warnings, .. } => warnings.clear(),
             _ => {}
         }

@@ -44,7 +44,9 @@ impl Case {
             | Command::Recount
             | Command::NoteCheck(_) => Ok(()),
             Command::Amend(request) if request.action == crate::case::amend::Action::Annul => Ok(()),
-            Command::RecordPrint { sheet, .. } if sheet.form == "papers" => Ok(()), Command::Ledger(own) if matches!(**own, ledger::Command::Move { .. }) => Ok(()), _ => self.restrictions().expect_unblocked(),
+            Command::RecordPrint { sheet, .. } if sheet.form == "papers" => Ok(()),
+            Command::Ledger(own) if matches!(**own, ledger::Command::Move { .. } | ledger::Command::Judge(_) | ledger::Command::Yield { .. }) => Ok(()),
+            _ => self.restrictions().expect_unblocked(),
         }
     }
 

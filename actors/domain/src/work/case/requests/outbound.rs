@@ -90,6 +90,7 @@ impl Case {
         code: Option<&str>,
         context: &Context<'_>,
     ) -> Result<(), Refusal> {
+        self.expect_current_answers()?;
         let asks = context.catalogue.request_groups_of(&self.root.service);
         for ask in asks.filter(|ask| ask.mandatory && Some(ask.code.as_str()) != code) {
             let last = self.group_list().iter().rev().find(|(_, asking)| asking.code == ask.code);

@@ -86,16 +86,7 @@ pub async fn disagreeing_views(
     centre: &mut Centre,
     case: &v1::Case,
     rows: &[v1::CaseSummary],
-    all: &[v1::Case],
 ) -> Vec<String> {
-    let payments = |one: &v1::Case| {
-        std::collections::BTreeSet::from_iter(
-            one.ledger.iter().flat_map(|own| &own.payments).map(|own| own.reference.clone()),
-        )
-    };
-    let is_shared = all
-        .iter()
-        .any(|other| other.case_id != case.case_id && !payments(other).is_disjoint(&payments(case)));
     let facts = |state: i32, deadline: &Option<v1::Deadline>, owed: &Option<v1::Obligations>| {
         let owed = owed.clone().unwrap_or_default();
         (state, deadline.clone().unwrap_or_default().date, owed.unpaid_kopecks, owed.refundable_kopecks)
@@ -124,10 +115,6 @@ pub async fn disagreeing_views(
             && matches!(progress.state(), v1::CaseState::ResultReceived | v1::CaseState::Refused)
         {
             shown.0 = own.0;
-        }
-        // No refund is offered of a payment that another case claims.
-        if is_shared && shown.3 == 0 {
-            shown.3 = own.3;
         }
         views.push(("GetProgress", shown == own));
     }

@@ -61,7 +61,7 @@ impl Walk {
             self.cases.clone().iter().filter(|case| !before.contains(case) && !case.service.is_empty())
         {
             broken.extend(markers::mixed_up(case));
-            broken.extend(facts::disagreeing_views(centre, case, rows, &self.cases).await);
+            broken.extend(facts::disagreeing_views(centre, case, rows).await);
             let portal = centre.desk("portal/region");
             if let Ok(view) = portal.case(&case.case_id).await {
                 let scans =

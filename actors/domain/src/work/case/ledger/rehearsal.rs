@@ -1,0 +1,210 @@
+//! The rules across cases. Every write to a case is rehearsed on copies here, and what must happen in other cases follows from
+//! comparing each case before and after (ADR 0033).
+
+use super::{Command as Ledger, claims::Claimants, plans::Plan};
+use crate::{
+    access,
+    case::{Case, Command, State},
+    entity::{Context, Entity, EntityRef, Kind, Origin, Principal, Refusal, Serves},
+    level,
+};
+use std::collections::BTreeMap;
+
+/// The cases that a rehearsal reads. It asks only for those that a change concerns.
+pub trait Cases {
+    type Error;
+
+    /// Returns the case, which is empty if it does not exist.
+    fn case(&self, id: &str) -> Result<Case, Self::Error>;
+    /// Returns the other cases of the batch, those that refer to this one's originals, and the case that it continues.
+    fn linked(&self, case: &Case) -> Result<Vec<Case>, Self::Error>;
+    fn claimants(&self, case: &Case) -> Result<Claimants, Self::Error>;
+}
+
+/// A command of a completed plan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Order {
+    pub case: String,
+    pub command: Command,
+    /// True if the caller may not change that case, so that the node does it.
+    pub by_node: bool,
+}
+
+/// Why a rehearsal has ended early.
+#[derive(Debug)]
+pub enum Stop<E> {
+    Unread(E),
+    /// A case refuses one of the caller's own commands.
+    Refused {
+        case: Box<Case>,
+        refusal: Refusal,
+    },
+    /// A rule across cases refuses.
+    Forbidden(Refusal),
+}
+
+/// Returns the principal in whose name a node follows up on a change.
+pub fn node() -> Principal {
+    Principal { kind: "node".to_owned(), id: "cases".to_owned() }
+}
+
+impl Command {
+    /// Returns false for a command that changes neither a case's state nor its payments, and so needs no rehearsal.
+    pub const fn is_rehearsed(&self) -> bool {
+        !matches!(
+            self,
+            Self::Open(_)
+                | Self::AddDocument { .. }
+                | Self::RemoveDocument { .. }
+                | Self::Scan(_)
+                | Self::ChooseNotices(_)
+                | Self::TakeOver
+                | Self::Work(_)
+                | Self::Import(_)
+                | Self::Erase(_)
+                | Self::Backfill(_)
+                | Self::BringUpToDate
+                | Self::Recount
+                | Self::NoteCheck(_)
+        )
+    }
+
+    /// Returns true for the commands that a change implies in other cases.
+    pub(crate) fn is_follow_up(&self) -> bool {
+        match self {
+            Self::Ledger(own) => {
+                matches!(**own, Ledger::Move { .. } | Ledger::Give { .. } | Ledger::Take { .. })
+            }
+            Self::ChooseNotices(_) => true,
+            _ => false,
+        }
+    }
+}
+
+pub struct Rehearsal<'a, C> {
+    cases: &'a C,
+    /// The caller's context. Its entity does not matter.
+    context: &'a Context<'a>,
+    serves: Serves<'a>,
+    /// True in an offline office, which does not hold annulled cases.
+    is_offline: bool,
+    copies: BTreeMap<String, Case>,
+}
+
+impl<'a, C: Cases> Rehearsal<'a, C> {
+    pub const fn new(cases: &'a C, context: &'a Context<'a>, serves: Serves<'a>, is_offline: bool) -> Self {
+        Self { cases, context, serves, is_offline, copies: BTreeMap::new() }
+    }
+
+    /// Returns the plan with all that it implies. Each command comes after its follow-ups, so planning again after a cut gives the
+    /// rest.
+    pub fn complete(&mut self, plan: Plan) -> Result<Vec<Order>, Stop<C::Error>> {
+        let mut orders = Vec::new();
+        for (id, command) in plan {
+            let own = Order { case: id, command, by_node: false };
+            let before = self.copy(&own.case)?;
+            let mut after = self
+                .tried(&before, &own)
+                .map_err(|refusal| Stop::Refused { case: Box::new(before.clone()), refusal })?;
+            let implied = self.implied(&before, &after)?;
+            let is_alone = implied.is_empty();
+            for (id, command) in implied {
+                let other = self.copy(&id)?;
+                let order = Order { by_node: !self.works_on(&other), case: id, command };
+                let changed = self.tried(&other, &order).map_err(|refusal| {
+                    Stop::Forbidden(if order.by_node || order.case == own.case {
+                        Refusal { details: BTreeMap::new(), ..refusal }
+                    } else {
+                        other.obstructs(refusal)
+                    })
+                })?;
+                self.copies.insert(order.case.clone(), changed);
+                orders.push(order);
+            }
+            if !is_alone {
+                after = self.tried(&self.copy(&own.case)?, &own).map_err(Stop::Forbidden)?;
+            }
+            self.copies.insert(own.case.clone(), after);
+            orders.push(own);
+        }
+        Ok(orders)
+    }
+
+    /// Returns a case as the rehearsal has left it.
+    fn copy(&self, id: &str) -> Result<Case, Stop<C::Error>> {
+        self.copies.get(id).cloned().map_or_else(|| self.cases.case(id).map_err(Stop::Unread), Ok)
+    }
+
+    /// Returns what the change from `before` to `after` requires first.
+    fn implied(&self, before: &Case, after: &Case) -> Result<Plan, Stop<C::Error>> {
+        // An outside system learns nothing about other cases. Its report is disputed instead.
+        if self.is_staff() && before.payments() != after.payments() {
+            let others = self.current(self.cases.claimants(after).map_err(Stop::Unread)?.cases);
+            before.expect_unrefunded(after, &others, self.context.catalogue).map_err(Stop::Forbidden)?;
+        }
+        let has_ended = before.is_open() && !after.is_open();
+        let is_accepted =
+            before.state() == State::Draft && after.state() != State::Draft && !after.is_withdrawn();
+        if !has_ended && !is_accepted {
+            return Ok(Plan::new());
+        }
+        let mut linked = self.current(self.cases.linked(before).map_err(Stop::Unread)?);
+        linked.retain(|other| !self.is_offline || !other.is_annulled());
+        if !level::allows(self.context.level, level::CLAIMS) {
+            linked.retain(|other| self.works_on(other));
+        }
+        let mut plan = match before.state() {
+            _ if is_accepted => before.plan_taking_originals(&linked).map_err(Stop::Forbidden)?,
+            State::Draft => before.plan_giving_back(&linked),
+            _ => before.plan_leaving(&linked, after.is_withdrawn()),
+        };
+        plan.retain(|(_, command)| level::allows(self.context.level, command.row().level));
+        Ok(plan)
+    }
+
+    /// Replaces stored cases by their copies.
+    fn current(&self, stored: Vec<Case>) -> Vec<Case> {
+        stored.into_iter().map(|case| self.copies.get(case.id()).cloned().unwrap_or(case)).collect()
+    }
+
+    fn is_staff(&self) -> bool {
+        self.context.origin.principal.kind == "operator"
+    }
+
+    fn works_on(&self, case: &Case) -> bool {
+        self.is_staff() && access::officer_of(self.context, case.acting_office(self.context)).is_ok()
+    }
+
+    /// Returns the case after an order, which passes the same checks as on the leader.
+    fn tried(&self, case: &Case, order: &Order) -> Result<Case, Refusal> {
+        let this = EntityRef { kind: Kind::Case, id: order.case.clone() };
+        let of_node = Origin { principal: node(), workstation: String::new() };
+        let origin = if order.by_node { &of_node } else { self.context.origin };
+        let context = Context { this: &this, origin, ..*self.context };
+        case.admit(&order.command, &context, self.serves)?;
+        case.authorise(&order.command, &context)?;
+        Ok(case.after(&case.decide(&order.command, &context)?, &context))
+    }
+}
+
+impl Case {
+    /// Words this case's refusal for a clerk who has acted on another one. Its details would be taken for those of that case.
+    pub fn obstructs(&self, refusal: Refusal) -> Refusal {
+        let number = self.root.public_number().map(|number| number.to_string()).unwrap_or_default();
+        let state = self.state();
+        Refusal {
+            text_ru: format!(
+                "Ничего не изменено: мешает дело {number} ({}). {}. Повторите без него",
+                state.text_ru(),
+                refusal.text_ru
+            ),
+            text_en: format!(
+                "Nothing was changed, because case {number} ({}) refuses. {}. Repeat without it",
+                state.name(),
+                refusal.text_en
+            ),
+            details: BTreeMap::new(),
+            ..refusal
+        }
+    }
+}

@@ -1,0 +1,70 @@
+//! Finds the cases that a change of one case may concern.
+
+use super::{CaseFilter, Snapshot};
+use okno_application::limits::BATCH_MAX;
+use okno_domain::{
+    case::{
+        Case,
+        ledger::{List, claims::Claimants, money::Payment, rehearsal::Cases},
+    },
+    entity::Entity,
+};
+use okno_storage::error::StorageError;
+use std::collections::BTreeMap;
+
+/// The number of cases with one payment that are read.
+const SAME_PAYMENT_MAX: usize = 2 * BATCH_MAX;
+
+impl Snapshot {
+    /// Returns the wanted ones of the cases that may have this case's batch key, by their numbers. Those from below feature level 11
+    /// are found by their first applicant.
+    pub fn with_batch_key(
+        &self,
+        case: &Case,
+        is_wanted: impl Fn(&Case) -> bool,
+    ) -> Result<Vec<Case>, StorageError> {
+        let (head, mut found) = (case.head(), BTreeMap::new());
+        let keys = [Some(List::Batch.key(&head.details.batch)), head.applicant_keys.first().copied()];
+        for key in keys.into_iter().flatten().filter(|_| !head.details.batch.is_empty()) {
+            let mut after = None;
+            loop {
+                let page = self.list_cases(&CaseFilter::Applicant(key), after.as_ref(), BATCH_MAX)?;
+                let members = page.cases.into_iter().map(|read| read.value).filter(|one| is_wanted(one));
+                let number = |one: &Case| one.head().public_number().map(|number| number.to_string());
+                found.extend(members.map(|one| ((number(&one), one.id().to_owned()), one)));
+                after = page.next;
+                if after.is_none() {
+                    break;
+                }
+            }
+        }
+        Ok(found.into_values().collect())
+    }
+}
+
+impl Cases for Snapshot {
+    type Error = StorageError;
+
+    fn case(&self, id: &str) -> Result<Case, StorageError> {
+        Ok(self.entity::<Case>(id)?.map_or_else(|| Case::empty(id), |read| read.value))
+    }
+
+    fn linked(&self, case: &Case) -> Result<Vec<Case>, StorageError> {
+        let mut linked =
+            self.with_batch_key(case, |one| case.shares_batch_with(one) || one.refers_to(case))?;
+        if let Some(old) = case.moved_from().filter(|old| linked.iter().all(|one| one.id() != *old)) {
+            linked.extend(Some(self.case(old)?).filter(|old| old.head().opened.is_some()));
+        }
+        Ok(linked)
+    }
+
+    fn claimants(&self, case: &Case) -> Result<Claimants, StorageError> {
+        let (mut found, mut is_cut) = (BTreeMap::new(), false);
+        for key in case.payments().iter().flat_map(Payment::keys) {
+            let page = self.list_cases(&CaseFilter::Applicant(key), None, SAME_PAYMENT_MAX)?;
+            is_cut |= page.next.is_some();
+            found.extend(page.cases.into_iter().map(|read| (read.value.id().to_owned(), read.value)));
+        }
+        Ok(Claimants { cases: found.into_values().collect(), is_cut })
+    }
+}

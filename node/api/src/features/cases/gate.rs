@@ -1,0 +1,287 @@
+//! The gate that every write to a case passes, for callers and tasks, on nodes and office servers (ADR 0033).
+//!
+//! It reads the cases behind a barrier, lets the domain rehearse the write ([`Rehearsal`]), sends what that implies, and has new
+//! claims on payments judged. It has no rules of its own.
+
+use super::submit::further;
+use crate::{
+    access::grants::is_outside,
+    backend::{Backend, WriteRequest, unexpected_reply},
+    call::WriteCall,
+    failure::{Failure, Result},
+    lookup::case_ref,
+};
+use okno_domain::{
+    case::{
+        Case, Command, Reply,
+        ledger::{
+            claims::{Claimants, Standing},
+            plans::Plan,
+            rehearsal::{self, Cases, Order, Rehearsal, Stop},
+        },
+    },
+    entity::{Context, Entity, EntityRef, Fence, Kind, Origin},
+    exchange::sha256,
+    level,
+    refusal::{PAYMENT_REUSED, PAYMENT_UNJUDGED},
+    registry::{AnyCommand, AnyReply},
+};
+use okno_proto::v1;
+use okno_runtime::{CallResult, Cause};
+use std::{
+    panic::{AssertUnwindSafe, catch_unwind},
+    time::Instant,
+};
+use uuid::Uuid;
+
+/// The number that the request id of a call's verdict is derived with.
+const VERDICT: u32 = u32::MAX;
+
+impl Cases for Backend {
+    type Error = Failure;
+
+    fn case(&self, id: &str) -> Result<Case> {
+        let stored = self.query.case(id).map_err(|error| self.storage_failure(error))?;
+        Ok(stored.map_or_else(|| Case::empty(id), |read| read.value))
+    }
+
+    fn linked(&self, case: &Case) -> Result<Vec<Case>> {
+        if case.head().details.batch.is_empty() && case.moved_from().is_none() {
+            return Ok(Vec::new());
+        }
+        self.blocking_read(|| self.query.snapshot()?.linked(case))
+    }
+
+    fn claimants(&self, case: &Case) -> Result<Claimants> {
+        self.blocking_read(|| self.query.snapshot()?.claimants(case))
+    }
+}
+
+impl Backend {
+    /// Returns the other cases of a case's batch.
+    pub(crate) fn batch_beside(&self, case: &Case) -> Result<Vec<Case>> {
+        if case.head().details.batch.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.blocking_read(|| self.query.snapshot()?.with_batch_key(case, |one| case.shares_batch_with(one)))
+    }
+
+    /// Returns a case with a verdict on every payment. It reads other cases only for a payment that has none stored.
+    pub(crate) fn as_judged(&self, case: Case) -> Result<Case> {
+        if case.unjudged().is_empty() {
+            return Ok(case);
+        }
+        let claimants = self.claimants(&case)?;
+        Ok(case.as_judged(&claimants, &self.query.world().catalogue))
+    }
+
+    /// Returns true if verdicts can be stored. An offline office leaves its claims to the cluster.
+    pub(crate) fn can_judge(&self) -> bool {
+        self.platform.office().is_none() && level::allows(self.platform.level(), level::CLAIMS)
+    }
+
+    /// Stores the verdicts on a case's unjudged payments, and returns [`Reply::Judged`]. A repeated `request_id` gets the first reply.
+    pub(crate) async fn judge_payments(
+        &self,
+        id: &str,
+        request_id: Uuid,
+        deadline: Instant,
+    ) -> Result<(Reply, u64)> {
+        // The case is read first, so the index holds every claim that was written before its own.
+        self.catch_up(deadline).await?;
+        let case = self.case(id)?;
+        let mut plan = case.plan_verdicts(&self.claimants(&case)?, &self.query.world().catalogue);
+        let (id, verdicts) = plan.pop().ok_or_else(unexpected_reply)?;
+        for (other, command) in plan {
+            self.send_as_node(&other, command, self.query.request_id(), deadline).await?;
+        }
+        self.send_as_node(&id, verdicts, request_id, deadline).await
+    }
+
+    async fn send_as_node(
+        &self,
+        id: &str,
+        command: Command,
+        request_id: Uuid,
+        deadline: Instant,
+    ) -> Result<(Reply, u64)> {
+        let origin = Origin { principal: rehearsal::node(), workstation: String::new() };
+        match self.send_internal(origin, request_id, case_ref(id)?, AnyCommand::Case(command), deadline).await
+        {
+            CallResult::Done { reply: AnyReply::Case(reply), index } => Ok((reply, index)),
+            CallResult::Done { .. } => Err(unexpected_reply()),
+            CallResult::Refused(refusal) => Err(Failure::Refused(refusal)),
+            CallResult::NotApplied { reason, retry_after_ms } => {
+                Err(crate::backend::not_applied(reason, retry_after_ms))
+            }
+            CallResult::Unknown { reason } => Err(Failure::Unknown { reason }),
+        }
+    }
+
+    /// Completes a plan on this node's state, which must be current. Payments that it relies on are judged first.
+    async fn rehearse(
+        &self,
+        origin: &Origin,
+        plan: impl Fn() -> Result<Plan>,
+        deadline: Instant,
+    ) -> Result<Vec<Order>> {
+        let mut asked = plan()?;
+        let mut completed = self.complete(origin, asked.clone());
+        if let Err(Stop::Refused { case, refusal }) = &completed
+            && refusal.reason == PAYMENT_UNJUDGED.code
+            && self.can_judge()
+        {
+            self.judge_payments(case.id(), self.query.request_id(), deadline).await?;
+            self.catch_up(deadline).await?;
+            asked = plan()?;
+            completed = self.complete(origin, asked.clone());
+        }
+        let (own, command) = asked.pop().ok_or_else(unexpected_reply)?;
+        match completed {
+            Ok(orders) => Ok(orders),
+            Err(Stop::Unread(failure)) => Err(failure),
+            Err(Stop::Forbidden(refusal)) => Err(Failure::Refused(refusal)),
+            // The leader gives the refusal of a single command, and remembers it for a retry.
+            Err(Stop::Refused { .. }) if asked.is_empty() => {
+                Ok(vec![Order { case: own, command, by_node: false }])
+            }
+            Err(Stop::Refused { case, refusal }) => {
+                // Input that the caller's own case refuses too is no fault of the other one.
+                let is_own = case.id() == own
+                    || case.head().due.is_none()
+                    || matches!(self.complete(origin, vec![(own, command)]), Err(Stop::Refused { refusal: same, .. }) if same == refusal);
+                Err(Failure::Refused(if is_own { refusal } else { case.obstructs(refusal) }))
+            }
+        }
+    }
+
+    fn complete(&self, origin: &Origin, plan: Plan) -> Result<Vec<Order>, Stop<Failure>> {
+        let world = self.query.world();
+        let context = Context {
+            this: &EntityRef { kind: Kind::Case, id: String::new() },
+            now_ms: self.wall_ms(),
+            origin,
+            request_id: Uuid::nil(),
+            catalogue: &world.catalogue,
+            directory: &world.directory,
+            level: self.platform.level(),
+            fence: Fence::default(),
+        };
+        let serves = |channel: &str| self.query.channel_names(channel, &origin.principal.id);
+        // A rule that panics here would panic in the entity, and the caller gets the same answer.
+        catch_unwind(AssertUnwindSafe(|| {
+            Rehearsal::new(self, &context, &serves, self.platform.office().is_some()).complete(plan)
+        }))
+        .unwrap_or_else(|_| {
+            let cause = Cause::EntityFailed;
+            Err(Stop::Unread(crate::backend::not_applied(cause.code().to_owned(), cause.retry_after_ms())))
+        })
+    }
+
+    /// Does what a task's command implies. The task then sends the command itself.
+    pub(crate) async fn prepare_for_task(
+        &self,
+        origin: &Origin,
+        id: &str,
+        command: &Command,
+        deadline: Instant,
+    ) -> Result<()> {
+        self.catch_up(deadline).await?;
+        let mut orders =
+            self.rehearse(origin, || Ok(vec![(id.to_owned(), command.clone())]), deadline).await?;
+        orders.pop();
+        for order in orders {
+            self.send_as_node(&order.case, order.command, self.query.request_id(), deadline).await?;
+        }
+        Ok(())
+    }
+}
+
+impl WriteCall {
+    /// Runs the commands that `plan` returns. The last is for the case `id`, has the call's own request id, and gives the reply.
+    /// A request that has been answered is not planned again, so a retry gets the first reply, and a reused id changes nothing.
+    pub(crate) async fn run_plan(
+        &self,
+        id: &str,
+        plan: impl Fn() -> Result<Plan>,
+    ) -> Result<(Reply, Option<v1::WriteMeta>)> {
+        let (target, request) = (case_ref(id)?, &self.request);
+        let origin =
+            Origin { principal: request.principal.clone(), workstation: request.workstation.clone() };
+        self.context.audit.note_command(&target);
+        self.read_barrier(None).await?;
+        let remembered = self.query.remembered(&origin, request.request_id, request.hash, Kind::Case);
+        let (reply, meta) = match remembered.map_err(|error| self.storage_failure(error))? {
+            Some(result) => self.conclude(result)?,
+            None => {
+                let mut orders = self.rehearse(&origin, plan, self.context.deadline).await?;
+                let last = orders.pop().ok_or_else(unexpected_reply)?;
+                let own = AnyCommand::Case(last.command);
+                if !orders.is_empty() {
+                    self.expect_reach(&target, &own).await?;
+                }
+                for order in orders {
+                    self.send_order(order).await?;
+                }
+                self.send(target.clone(), own).await?
+            }
+        };
+        let AnyReply::Case(reply) = reply else { return Err(unexpected_reply()) };
+        self.with_verdict(&target.id, reply, meta).await
+    }
+
+    /// Sends a command that precedes the call's own. Its request id derives from its contents, so a retry does not repeat it.
+    async fn send_order(&self, Order { case, command, by_node }: Order) -> Result<()> {
+        let hash = sha256(format!("{case} {command:?}").as_bytes());
+        let request = WriteRequest {
+            hash,
+            ..further(&self.request, u32::from_be_bytes([hash[0], hash[1], hash[2], hash[3]]))
+        };
+        if by_node {
+            self.send_as_node(&case, command, request.request_id, self.context.deadline).await?;
+            self.context.audit.note_commit();
+            return Ok(());
+        }
+        self.with_request(request).send(case_ref(&case)?, AnyCommand::Case(command)).await.map(drop)
+    }
+
+    /// Adds the verdict to the reply of a command that may have claimed money. A reply about the fee becomes [`Reply::Judged`].
+    async fn with_verdict(
+        &self,
+        id: &str,
+        reply: Reply,
+        meta: Option<v1::WriteMeta>,
+    ) -> Result<(Reply, Option<v1::WriteMeta>)> {
+        let is_about_fee = matches!(reply, Reply::FeeRecorded(_) | Reply::Judged { .. });
+        if !is_about_fee && !matches!(reply, Reply::Submitted { .. }) {
+            return Ok((reply, meta));
+        }
+        // The command is committed, so a failure must not read as "not applied".
+        let unknown = |failure: Failure| Failure::Unknown { reason: failure.reason().to_owned() };
+        let case = self.case_after(id, meta.as_ref()).await.map_err(unknown)?;
+        let (verdict, meta) = if self.can_judge() && (is_about_fee || case.has_claim(Standing::Claimed)) {
+            let request_id = further(&self.request, VERDICT).request_id;
+            let (verdict, index) =
+                self.judge_payments(id, request_id, self.context.deadline).await.map_err(unknown)?;
+            (verdict, self.write_meta(index))
+        } else {
+            let catalogue = &self.query.world().catalogue;
+            // A verdict that is not stored only warns.
+            let is_disputed = self.as_judged(case.clone()).map_err(unknown)?.has_claim(Standing::Disputed);
+            (Reply::Judged { fee: case.fee(catalogue), paid_kopecks: case.paid_kopecks(), is_disputed }, meta)
+        };
+        match reply {
+            Reply::Submitted { state, documents, mut warnings } => {
+                warnings
+                    .extend(self.dispute_warning(matches!(verdict, Reply::Judged { is_disputed: true, .. })));
+                Ok((Reply::Submitted { state, documents, warnings }, meta))
+            }
+            _ => Ok((verdict, meta)),
+        }
+    }
+
+    /// Returns the warning about a disputed payment. An outside system learns nothing about other cases.
+    pub(super) fn dispute_warning(&self, is_disputed: bool) -> Vec<String> {
+        Vec::from_iter((is_disputed && !is_outside(self.caller())).then(|| PAYMENT_REUSED.code.to_owned()))
+    }
+}
