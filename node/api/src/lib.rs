@@ -12,6 +12,7 @@ pub mod attempts;
 pub mod backend;
 pub mod blobs;
 pub mod call;
+mod case_numbers;
 pub(crate) mod event_text;
 pub mod failure;
 pub mod features;

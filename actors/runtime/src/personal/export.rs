@@ -103,6 +103,23 @@ impl Writer<'_> {
         }
     }
 
+    /// Adds the sums that the person has paid and applied to get back. Those of others are withheld.
+    fn sums(&mut self, case: &Case, is_payer: impl Fn(Audience) -> bool) {
+        let roubles = |kopecks: u64| format!("{},{:02} руб.", kopecks / 100, kopecks % 100);
+        let (payments, applied) = (case.payments(), case.balance(&self.world.catalogue).applied);
+        let is_own = |payment| is_payer(case.audience_of(payment));
+        let paid = payments.iter().map(|one| ("fee.paid", "Уплачено", one.share, is_own(one)));
+        let refund = (applied > 0)
+            .then(|| ("fee.refund", "Заявлено к возврату", applied, payments.iter().all(is_own)));
+        for (key, label, kopecks, is_own) in paid.chain(refund) {
+            if is_own {
+                self.fact(key, label, &roubles(kopecks));
+            } else {
+                self.record.withheld += 1;
+            }
+        }
+    }
+
     /// Describes a case. `withdrawn_ms` is when the person withdrew their consent.
     fn case(&mut self, case: &Case, party: &Party, trace: &Trace, withdrawn_ms: Option<i64>) {
         // The texts of a case without another applicant are about the person.
@@ -191,16 +208,7 @@ impl Writer<'_> {
             Audience::Party(id) => id == party.id,
             Audience::SoleApplicant | Audience::Staff => false,
         };
-        let roubles = |kopecks: u64| format!("{},{:02} руб.", kopecks / 100, kopecks % 100);
-        let payments = case.payments();
-        for payment in &payments {
-            self.text("fee.paid", "Уплачено", &roubles(payment.share), is_payer(case.audience_of(payment)));
-        }
-        let applied = case.balance(&world.catalogue).applied;
-        if applied > 0 {
-            let is_own = payments.iter().all(|payment| is_payer(case.audience_of(payment)));
-            self.text("fee.refund", "Заявлено к возврату", &roubles(applied), is_own);
-        }
+        self.sums(case, is_payer);
         for text in case.copies().texts {
             if is_payer(text.audience) {
                 let exemption = fee.and_then(|fee| fee.exemptions.iter().find(|one| one.code == text.value));
@@ -346,9 +354,16 @@ impl Personal<'_> {
         let mut writer = Writer { world: self.world, screen: Screen::new(own, &others), record: exported };
         match &record.content {
             // The rest of the case is other people's.
-            Content::Case(_) if party.is_former() => {
+            Content::Case(case) if party.is_former() => {
                 writer.section("person", "Ваши данные в деле, участником которого вы сейчас не являетесь");
                 writer.fields(&party.fields);
+                let is_payer = |audience| audience == Audience::Party(party.id);
+                let own =
+                    Vec::from_iter(case.copies().texts.into_iter().filter(|text| is_payer(text.audience)));
+                if !own.is_empty() {
+                    own.iter().for_each(|text| writer.fact(&text.key, text.label, text.value));
+                    writer.sums(case, is_payer);
+                }
             }
             Content::Case(case) => {
                 let (form, answers) = self.application_of(case)?;

@@ -435,6 +435,13 @@ impl World {
         let (twin, by) = (self.tracked().twin.clone(), self.head_of(self.case()?.holding_office()));
         self.give(command.clone())?;
         if let Some(twin) = twin.filter(|_| !self.offline) {
+            let mut command = command;
+            // The same payment in both cases would be disputed.
+            if let case::Command::RecordFee(record) = &mut command
+                && !record.reference.is_empty()
+            {
+                record.reference.push_str(" twin");
+            }
             let reply = self.cluster.call(&by, &twin, AnyCommand::Case(command));
             self.expect(
                 reply.is_ok(),

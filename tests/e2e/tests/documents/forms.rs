@@ -84,7 +84,7 @@ async fn a_template_changes_and_what_was_printed_stays_byte_for_byte() {
     assert_eq!((print.version, print.by.as_ref().unwrap().id.as_str()), (0, people::OFFICER));
 
     // Notepad's three encodings of the same text give one version.
-    let text = "<h1>Новая расписка</h1>\r\n<p>Дело {{ number }}</p>\r\n";
+    let text = "<h1>Новая расписка</h1>\r\n<p>Дело {{ number }}</p>\r\n{{ applicants[0].name }}\r\n";
     let wide = [0xfeff].into_iter().chain(text.encode_utf16()).flat_map(u16::to_le_bytes).collect();
     let old = text.chars().map(|ch| if ch.is_ascii() { ch as u8 } else { (ch as u32 - 0x350) as u8 });
     let (file, path) =

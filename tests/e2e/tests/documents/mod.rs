@@ -3,6 +3,7 @@
 mod batches;
 mod bucket;
 mod case_scans;
+mod changed_sheets;
 mod complete_scans;
 mod complex;
 mod cut_off;

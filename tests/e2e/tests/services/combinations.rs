@@ -214,6 +214,14 @@ async fn a_wrong_import_is_repaired_and_outlives_its_office(cluster: &Cluster) {
     heir.call(v1::CancelBookingRequest { meta: None, office: "old".into(), booking }).await.unwrap();
     let filter = Some(v1::CaseFilter { by: Some(v1::case_filter::By::Number("Б-1".into())) });
     let found = heir.call(v1::ListCasesRequest { filter, ..Default::default() }).await.unwrap().cases;
+    let (office, complainant, text, case) =
+        (BUSY_OFFICE.into(), "Примеров".into(), "Долго".into(), "Б-1".into());
+    let ground = v1::ComplaintGround::Other.into();
+    let complaint =
+        v1::RecordComplaintRequest { office, complainant, ground, text, case, ..Default::default() };
+    let complaint_id = heir.call(complaint).await.unwrap().complaint_id;
+    let stored = heir.call(v1::GetComplaintRequest { read: None, complaint_id }).await.unwrap();
+    assert_eq!(stored.complaint.unwrap().case_id, found[0].case_id);
     assert_eq!(heir.step(&found[0].case_id, issue(0)).await.unwrap().state(), v1::CaseState::Issued);
 }
 

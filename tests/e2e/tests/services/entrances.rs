@@ -210,6 +210,61 @@ async fn a_portal_replaces_only_its_own_report(cluster: &Cluster) {
     let references = Vec::from_iter(case.ledger.unwrap().payments.into_iter().map(|one| one.reference));
     assert_eq!(references, ["КВ-29", "КВ-30", "КВ-32"]);
     assert_eq!(case.obligations.unwrap().refundable_kopecks, 200_000);
+
+    let id = portal.open(30).await.unwrap();
+    officer.call(record(&id, "17")).await.unwrap();
+    assert_eq!(why(portal.call(record(&id, "the same under its УИН")).await), "PAYMENT_CONFLICT");
+}
+
+async fn shares_of_one_payment_cause_no_dispute(cluster: &Cluster) {
+    let (officer, head) = (cluster.officer(), head(cluster));
+    let share = |case: &str, paid_kopecks, total_kopecks| {
+        let (reference, replaces) = ("КВ-35".into(), "КВ-35".into());
+        let payment = Some(v1::CasePayment { reference, paid_kopecks, total_kopecks, checked: true });
+        v1::PutPaymentRequest { case_id: case.into(), payment, replaces, ..Default::default() }
+    };
+    let [first, second] = batch(cluster, &officer, 35).await;
+    for (id, paid) in [(&second, 2 * FEE), (&first, FEE), (&second, FEE)] {
+        officer.call(share(id, paid, 2 * FEE)).await.unwrap();
+    }
+    assert_eq!(
+        standing(&officer, &first).await,
+        (FeeStatus::Paid, false),
+        "the second share has shrunk since"
+    );
+
+    let annul = async |id: &str| {
+        head.call(v1::AnnulCaseRequest { meta: None, case_id: id.into(), reason: "Ошибка".into() })
+            .await
+            .unwrap();
+    };
+    let moving = |old: &str, draft: &str| v1::MoveCaseRequest {
+        meta: None,
+        case_id: old.into(),
+        draft_id: draft.into(),
+    };
+    let ids = batch(cluster, &officer, 36).await;
+    for id in &ids {
+        officer.call(record(id, "КВ-36")).await.unwrap();
+    }
+    annul(&ids[0]).await;
+    let draft = officer.open(36).await.unwrap();
+    officer.call(moving(&ids[0], &draft)).await.unwrap();
+    assert_eq!(
+        standing(&officer, &draft).await,
+        (FeeStatus::Unchecked, false),
+        "a batch's share without a total has moved"
+    );
+
+    let (old, draft) = (accepted(&officer, 37).await, officer.open(37).await.unwrap());
+    officer.call(put(&old, "КВ-37", FEE + 50_000)).await.unwrap();
+    annul(&old).await;
+    officer.call(put(&draft, "КВ-37", FEE)).await.unwrap();
+    officer.call(moving(&old, &draft)).await.unwrap();
+    assert!(
+        refund(&officer, &old).await.unwrap().contains("<strong>500,00"),
+        "the payment was typed before the move"
+    );
 }
 
 async fn a_reused_id_changes_nothing_and_a_retry_gets_the_first_reply(cluster: &Cluster) {
@@ -285,6 +340,7 @@ async fn rules_across_cases_hold_at_every_entrance() {
     of_racing_claims_at_most_one_wins(&cluster).await;
     an_abandoned_draft_cannot_refund_what_another_case_has_taken(&cluster).await;
     a_portal_replaces_only_its_own_report(&cluster).await;
+    shares_of_one_payment_cause_no_dispute(&cluster).await;
     a_reused_id_changes_nothing_and_a_retry_gets_the_first_reply(&cluster).await;
     a_payment_is_exported_only_to_its_payer(&cluster).await;
 }

@@ -222,7 +222,8 @@ fn move_case(w: &mut World) -> Option<()> {
     let submission = Submission {
         opening,
         documents: vec![document("passport", "")],
-        fee: None,
+        // The clerk may type the annulled case's payment into the draft before the move.
+        fee: w.maybe(|_| case.head().fee.as_deref().cloned().filter(|_| case.payments().len() == 1)),
         case_bytes_max: u64::MAX,
         is_final: false,
         key: String::new(),

@@ -25,7 +25,6 @@ use okno_domain::{
     typed,
 };
 use okno_proto::v1;
-use okno_runtime::CaseFilter;
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -109,12 +108,6 @@ pub(crate) fn visit_purpose(case: &Case) -> Purpose {
 }
 
 impl Backend {
-    /// Returns the accepted case with this number, if there is one.
-    pub(crate) fn case_by_number(&self, number: CaseNumber) -> Result<Option<Case>> {
-        let found = self.blocking_read(|| self.query.list_cases(&CaseFilter::Number(number), None, 1))?;
-        Ok(found.cases.into_iter().next().map(|read| read.value))
-    }
-
     /// Returns the visits booked for a case. Its applicant may have been directed to another office since.
     fn visits(&self, case: &Case, number: CaseNumber) -> Result<Vec<v1::Booking>> {
         let found: Result<Vec<_>, _> =

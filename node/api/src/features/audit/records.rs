@@ -3,11 +3,10 @@
 use super::{Inquiry, PAGE, Permits, audit_case, describe, period_ms, short, timestamp};
 use crate::{
     call::NodeCall,
+    case_numbers::NamedCase,
     failure::{Failure, Result},
-    lookup::case_ref,
 };
 use okno_domain::{
-    number::CaseNumber,
     people::{NameQuery, applicant_key},
     typed,
 };
@@ -103,21 +102,12 @@ impl Inquiry {
 
     /// Returns the id of the case that `text` names by id or number.
     fn case_id(&self, text: &str) -> Result<String> {
-        if let Ok(target) = case_ref(text) {
-            return Ok(target.id);
+        match self.backend.named_case("case", text, |_| false)? {
+            NamedCase::Id(id) | NamedCase::Erased(id) => Ok(id),
+            NamedCase::Unknown => {
+                Err(Failure::field("case", "дела с таким номером нет", "no case has this number"))
+            }
         }
-        let number = text.parse::<CaseNumber>().map_err(|_| {
-            Failure::field(
-                "case",
-                "в номере дела ошибка: сверьте цифры",
-                "expected a case's id or a valid number",
-            )
-        })?;
-        let erased = self
-            .backend
-            .blocking_read(|| self.backend.query.snapshot()?.erased_by_number("", &number.to_string()))?;
-        let found = self.ids(&CaseFilter::Number(number), 1)?.pop().or(erased.map(|case| case.id));
-        found.ok_or_else(|| Failure::field("case", "дела с таким номером нет", "no case has this number"))
     }
 
     /// Returns the cases, in all offices, of the person whose number, telephone or name is `text`.

@@ -53,6 +53,14 @@ impl Backend {
     }
 }
 
+impl LoadedBlank {
+    /// Returns the hash of the blank's version and of what would be written into its fields.
+    pub(crate) fn digest(&self, case: &data::Case, answers: &Answers) -> [u8; 32] {
+        let fields = serde_json::json!([self.number, overlay(&self.layout.places, case, answers)]);
+        okno_domain::exchange::sha256(fields.to_string().as_bytes())
+    }
+}
+
 impl Call {
     /// Fills a blank and stores the PDF for `office`. Returns the sheet that shows its pages, and its id.
     pub(crate) async fn print_blank(

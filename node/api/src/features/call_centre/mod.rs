@@ -2,13 +2,12 @@
 //! names, so the region's cases cannot be browsed.
 
 use crate::{
-    backend::Backend,
     call::NodeRead,
     failure::{Failure, Result},
     features::{region, telephone::disclose_case},
     rpc::Routes,
 };
-use okno_domain::{case::Case, directory::Role, people::applicant_key, typed};
+use okno_domain::{directory::Role, people::applicant_key, typed};
 use okno_proto::v1;
 use okno_runtime::CaseFilter;
 
@@ -18,17 +17,6 @@ const QUERY_MAX: usize = 100;
 /// Registers the handler of `okno.v1.CallCentreService`.
 pub fn routes(routes: &mut Routes) {
     routes.online().unary(find_case_status);
-}
-
-impl Backend {
-    /// Returns the cases that have this number now or had it in the system from which they were imported.
-    pub(crate) fn cases_by_any_number(&self, text: &str) -> Result<Vec<Case>> {
-        let mut cases = self.blocking_read(|| self.query.snapshot()?.cases_by_old_number(text))?;
-        if let Ok(number) = text.parse() {
-            cases.extend(self.case_by_number(number)?);
-        }
-        Ok(cases)
-    }
 }
 
 /// Returns a filter for each way in which the text may identify an applicant.

@@ -81,16 +81,46 @@ impl Backend {
     }
 
     /// Stores the verdicts on a case's unjudged payments, and returns [`Reply::Judged`]. A repeated `request_id` gets the first reply.
+    /// Disputes of other cases that this one no longer causes end first.
     pub(crate) async fn judge_payments(
         &self,
         id: &str,
         request_id: Uuid,
         deadline: Instant,
     ) -> Result<(Reply, u64)> {
-        // The case is read first, so the index holds every claim that was written before its own.
         self.catch_up(deadline).await?;
         let case = self.case(id)?;
-        let mut plan = case.plan_verdicts(&self.claimants(&case)?, &self.query.world().catalogue);
+        let claimants = self.claimants(&case)?;
+        let reclaims = case.plan_reclaims(&claimants, &self.query.world().catalogue);
+        if reclaims.is_empty() {
+            return self.store_verdicts(&case, &claimants, request_id, deadline).await;
+        }
+        for (other, command) in reclaims {
+            match self.send_as_node(&other, command, self.query.request_id(), deadline).await {
+                // Somebody else has settled that dispute meanwhile.
+                Err(Failure::Refused(_)) => continue,
+                sent => sent?,
+            };
+            self.judge_alone(&other, self.query.request_id(), deadline).await?;
+        }
+        self.judge_alone(id, request_id, deadline).await
+    }
+
+    async fn judge_alone(&self, id: &str, request_id: Uuid, deadline: Instant) -> Result<(Reply, u64)> {
+        self.catch_up(deadline).await?;
+        let case = self.case(id)?;
+        self.store_verdicts(&case, &self.claimants(&case)?, request_id, deadline).await
+    }
+
+    /// The claimants must have been read after the case, so that they include every claim that was written before its own.
+    async fn store_verdicts(
+        &self,
+        case: &Case,
+        claimants: &Claimants,
+        request_id: Uuid,
+        deadline: Instant,
+    ) -> Result<(Reply, u64)> {
+        let mut plan = case.plan_verdicts(claimants, &self.query.world().catalogue);
         let (id, verdicts) = plan.pop().ok_or_else(unexpected_reply)?;
         for (other, command) in plan {
             self.send_as_node(&other, command, self.query.request_id(), deadline).await?;
@@ -198,6 +228,17 @@ impl Backend {
 }
 
 impl WriteCall {
+    /// Returns a case with a verdict on every payment, for a command that is built from its sums. The verdicts are stored if they can be.
+    pub(crate) async fn with_verdicts(&self, case: Case) -> Result<Case> {
+        if !self.can_judge() || case.unjudged().is_empty() {
+            return self.as_judged(case);
+        }
+        let (_, index) =
+            self.judge_payments(case.id(), self.query.request_id(), self.context.deadline).await?;
+        self.wait_for_commit(index).await?;
+        self.stored_case(case.id())
+    }
+
     /// Runs the commands that `plan` returns. The last is for the case `id`, has the call's own request id, and gives the reply.
     /// A request that has been answered is not planned again, so a retry gets the first reply, and a reused id changes nothing.
     pub(crate) async fn run_plan(

@@ -108,6 +108,24 @@ pub(crate) fn describe(entry: &Entry, language: Language) -> EventText {
             },
             claim.reference.clone(),
         ),
+        Entry::Claims(_) => {
+            return event_text(
+                "payments_claimed",
+                language,
+                "Платежи закреплены за делом".into(),
+                "the case claims its payments".into(),
+                [],
+            );
+        }
+        Entry::AnswersOutdated(_) => {
+            return event_text(
+                "answers_outdated",
+                language,
+                "Ответы заявления нужно проверить".into(),
+                "the answers must be checked".into(),
+                [],
+            );
+        }
         Entry::Indexed { .. } => {
             return event_text(
                 "keys_listed",

@@ -8,7 +8,7 @@ use crate::{
     backend::Backend,
     call::{Call, NodeRead, NodeWrite},
     failure::{Failure, Result},
-    lookup::{case_ref, case_unknown},
+    lookup::case_ref,
     paging::{cursor_bytes, cursor_from},
     rpc::Routes,
     wire::{date_opt, from_wire, required, to_wire},
@@ -19,16 +19,12 @@ use okno_domain::{
     directory::Role,
     entity::{EntityRef, Kind},
     ids,
-    number::{CaseNumber, InvalidNumber},
     refusal::{COMPLAINT_AGAINST_CALLER, COMPLAINT_UNKNOWN, OFFICE_FOREIGN, refuse},
     typed,
 };
 use okno_infra::identity;
 use okno_proto::v1::{self};
-use okno_runtime::{
-    CaseFilter,
-    query::{Read, registers},
-};
+use okno_runtime::query::{Read, registers};
 use std::collections::BTreeMap;
 
 const PAGE: (u32, u32) = (50, 200);
@@ -117,28 +113,7 @@ impl Call {
         }
         self.read_barrier(None).await?;
         let scope = self.scope()?;
-        let case = match (case_ref(text), text.parse::<CaseNumber>()) {
-            (Ok(case), _) => self.blocking_read(|| self.query.case(&case.id))?,
-            (_, Ok(number)) => self
-                .blocking_read(|| self.query.list_cases(&CaseFilter::Number(number), None, 1))?
-                .cases
-                .pop(),
-            (_, Err(InvalidNumber::CheckDigit)) => {
-                return Err(Failure::field(
-                    "case",
-                    "в номере дела ошибка",
-                    "the check digit of the number is wrong",
-                ));
-            }
-            (_, Err(InvalidNumber::Form)) => {
-                return Err(Failure::field(
-                    "case",
-                    "в номере дела 11 цифр",
-                    "expected a case's number or id",
-                ));
-            }
-        };
-        let case = case.ok_or_else(case_unknown)?.value;
+        let case = self.typed_case("case", text, |case| scope.covers_case(case))?;
         let id = if scope.covers(&case.head().office) { case.id().to_owned() } else { String::new() };
         Ok(Some(LinkedCase { id, number: case.head().public_number() }))
     }

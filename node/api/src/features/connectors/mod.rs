@@ -29,10 +29,7 @@ use okno_domain::{
     registry::{AnyCommand, AnyReply},
 };
 use okno_proto::v1::{self};
-use okno_runtime::{
-    CaseFilter,
-    channels::{DeliveryRef, LeaderRequest, LeaderResponse},
-};
+use okno_runtime::channels::{DeliveryRef, LeaderRequest, LeaderResponse};
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -285,12 +282,10 @@ async fn find_case_by_number(
     let mut case_id = String::new();
     if let Ok(number) = message.number.parse::<CaseNumber>() {
         call.record_read(&format!("number {number}"))?;
-        let found = call.blocking_read(|| call.query.list_cases(&CaseFilter::Number(number), None, 1))?;
-        let reached = found
-            .cases
-            .first()
-            .filter(|case| call.reach(call.caller(), &case.value).is_none_or(|reach| reach >= least));
-        case_id.extend(reached.map(|case| case.value.id().to_string()));
+        let reached = call
+            .case_by_number(number)?
+            .filter(|case| call.reach(call.caller(), case).is_none_or(|reach| reach >= least));
+        case_id.extend(reached.map(|case| case.id().to_owned()));
     } else {
         call.context.audit.nothing_disclosed()?;
     }

@@ -11,10 +11,19 @@ pub fn written(kopecks: u64) -> String {
     roubles(i64::try_from(kopecks).unwrap_or(i64::MAX))
 }
 
-/// Returns the fee's data, which is empty if the service is free.
+/// Returns the fee's data. Without a fee it has only the payments, which may stem from an earlier edition.
 pub fn fee(case: &Case, catalogue: &Catalogue) -> data::Fee {
+    let balance = case.balance(catalogue);
+    let if_any = |kopecks: u64| if kopecks == 0 { String::new() } else { written(kopecks) };
+    let payments = data::Fee {
+        paid: if_any(balance.paid - balance.disputed),
+        refundable: if_any(balance.refundable),
+        reference: case.head().fee.as_ref().map(|record| record.reference.clone()).unwrap_or_default(),
+        payer: case.parties().get(case.payer(catalogue) - 1).map(|party| party.name()).unwrap_or_default(),
+        ..Default::default()
+    };
     let listed = case.service(catalogue).and_then(|service| service.details.fee.as_ref());
-    let Some((listed, due)) = listed.zip(case.fee(catalogue)) else { return data::Fee::default() };
+    let Some((listed, due)) = listed.zip(case.fee(catalogue)) else { return payments };
     let exemption = listed.exemptions.iter().find(|exemption| exemption.code == due.exemption);
     let payee = listed.payee.clone().unwrap_or_default();
     let account = payment::Account {
@@ -24,7 +33,6 @@ pub fn fee(case: &Case, catalogue: &Catalogue) -> data::Fee {
         bik: &payee.bik,
         correspondent: &payee.bank_account,
     };
-    let balance = case.balance(catalogue);
     let sum = balance.unpaid.to_string();
     let further = [
         ("Sum", sum.as_str()),
@@ -35,7 +43,6 @@ pub fn fee(case: &Case, catalogue: &Catalogue) -> data::Fee {
         ("OKTMO", payee.oktmo.as_str()),
     ];
     let code = if listed.payee.is_some() { payment::line(account, &further) } else { String::new() };
-    let if_any = |kopecks: u64| if kopecks == 0 { String::new() } else { written(kopecks) };
     data::Fee {
         purpose: listed.name.ru.clone(),
         amount: if due.status == FeeStatus::Unassessed {
@@ -43,9 +50,6 @@ pub fn fee(case: &Case, catalogue: &Catalogue) -> data::Fee {
         } else {
             written(due.kopecks)
         },
-        paid: if_any(balance.paid - balance.disputed),
-        refundable: if_any(balance.refundable),
-        payer: case.parties().get(case.payer(catalogue) - 1).map(|party| party.name()).unwrap_or_default(),
         exemption: exemption.map(|exemption| exemption.name.ru.clone()).unwrap_or_default(),
         status: String::from(match due.status {
             FeeStatus::Unknown => "сведений об оплате нет",
@@ -56,7 +60,6 @@ pub fn fee(case: &Case, catalogue: &Catalogue) -> data::Fee {
             FeeStatus::Paid => "оплачено",
             FeeStatus::Unchecked => "оплата не проверена",
         }),
-        reference: due.reference,
         payee: data::Payee {
             name: payee.name,
             inn: payee.inn,
@@ -69,5 +72,6 @@ pub fn fee(case: &Case, catalogue: &Catalogue) -> data::Fee {
         kbk: payee.kbk,
         oktmo: payee.oktmo,
         code,
+        ..payments
     }
 }

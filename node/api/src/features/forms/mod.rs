@@ -2,6 +2,7 @@
 //! (tickets and consultations). A sheet is a filled form in HTML. Forms printed for a case are in `prints`.
 
 pub(crate) mod application;
+mod case_data;
 pub(crate) mod convert;
 mod copies;
 mod fee;

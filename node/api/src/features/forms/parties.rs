@@ -163,37 +163,6 @@ pub fn applicant(applicant: &Applicant, roles: &[PartyRole]) -> data::Applicant 
     data::Applicant { party, representative, acts_by, signs, role, role_code }
 }
 
-/// Returns the bytes that identify the parties of a print. For parties without the data of feature level 9
-/// they are the JSON that earlier releases hashed, so that the prints of those releases are still reused.
-pub fn fingerprint(applicants: &[data::Applicant]) -> Vec<u8> {
-    let text = |text: &str| serde_json::Value::from(text).to_string();
-    let party = |one: &data::Party| {
-        let released = [
-            ("name", &one.name),
-            ("birth_date", &one.birth_date),
-            ("birth_place", &one.birth_place),
-            ("identity", &one.identity),
-            ("snils", &one.snils),
-            ("inn", &one.inn),
-            ("ogrn", &one.ogrn),
-            ("address", &one.address),
-            ("phone", &one.phone),
-            ("email", &one.email),
-        ];
-        released.map(|(key, value)| format!("\"{key}\":{}", text(value))).join(",")
-    };
-    let applicant = |one: &data::Applicant| {
-        let (own, representative) = (party(&one.party), party(&one.representative));
-        let (acts_by, signs) = (text(&one.acts_by), text(&one.signs));
-        let added = one.party.later.values().chain(one.representative.later.values());
-        let later: String = [&one.party.sex, &one.role_code].into_iter().chain(added).cloned().collect();
-        format!(
-            "{{{own},\"representative\":{{{representative}}},\"acts_by\":{acts_by},\"signs\":{signs}}}{later}"
-        )
-    };
-    format!("[{}]", applicants.iter().map(applicant).collect::<Vec<_>>().join(",")).into_bytes()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -210,14 +179,5 @@ mod tests {
             authority(RepresentationBasis::Parent, &PowerOfAttorney::default()),
             "родитель, свидетельство о рождении"
         );
-    }
-
-    #[test]
-    fn the_fingerprint_of_a_released_party_is_unchanged() {
-        let empty = r#""name":"","birth_date":"","birth_place":"","identity":"","snils":"","inn":"","ogrn":"","address":"","phone":"","email":"""#;
-        let released = format!(r#"[{{{empty},"representative":{{{empty}}},"acts_by":"","signs":""}}]"#);
-        assert_eq!(fingerprint(&[data::Applicant::default()]), released.as_bytes());
-        let seller = data::Applicant { role_code: "seller".into(), ..Default::default() };
-        assert_ne!(fingerprint(&[seller]), released.as_bytes());
     }
 }

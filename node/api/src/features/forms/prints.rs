@@ -6,13 +6,14 @@
 //! servers.
 
 use super::{
+    case_data::{self, Beside},
     convert::{self, form_from},
-    now, parties,
+    now,
     renderer::Rendered,
     sheets,
 };
 use crate::{
-    backend::{Backend, unexpected_reply},
+    backend::unexpected_reply,
     blobs::IN_TRANSIT,
     call::{Call, ReadCall, WriteCall},
     failure::{Failure, Result},
@@ -20,11 +21,10 @@ use crate::{
     wire::file_id,
 };
 
-use okno_domain::case::{Document, State, ledger::custody::Item, release::Way};
 use okno_domain::{
     case::{
-        Case, Command, Lifecycle, Reply,
-        printable::{Confirms, not_due},
+        Case, Command, Reply, State,
+        printable::Confirms,
         prints::{Print, Sheet},
     },
     entity::EntityRef,
@@ -37,8 +37,8 @@ use okno_domain::{
 use okno_proto::v1::{self, copy_original::Of};
 
 use okno_templates::{Form, data, pages};
-use serde_json::json;
 use std::{
+    collections::{BTreeMap, btree_map::Entry},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -64,65 +64,6 @@ pub(crate) fn page_address((file, page): (FileId, u32), quarters: u8) -> String 
     format!("/files/{file}/pages/{page}?turn={}&full=true&print=true", u32::from(quarters) * 90)
 }
 
-/// Returns the digest that decides whether an earlier print of `form` can be reused. `blank` is the version of
-/// the official blank, or 0 for none, if the caller asked for one.
-fn fingerprint(form: Form, case: &data::Case, blank: Option<u32>) -> [u8; 32] {
-    let mut bytes = parties::fingerprint(&case.applicants);
-    let further = match (form, blank) {
-        (Form::Papers, _) => Some(json!(case.moved)),
-        (Form::Issue, _) => Some(json!(case.received_by)),
-        (Form::Fee | Form::Refund, _) => Some(json!(case.fee)),
-        (Form::Application, Some(blank)) => Some(json!([case.answers, case.number, case.documents, blank])),
-        (Form::Application, None) if !case.answers.is_empty() => Some(json!(case.answers)),
-        _ => None,
-    };
-    bytes.extend(further.iter().flat_map(|further| further.to_string().into_bytes()));
-    // The digests of released applications, which have no answers, lack the КПП.
-    if form == Form::Application && further.is_some() {
-        bytes.extend(case.applicants.iter().flat_map(|one| one.party.kpp.bytes()));
-    }
-    sha256(&bytes)
-}
-
-impl Backend {
-    /// Returns the cases of a case's batch that share its receipt: those accepted, or those issued to the same person on its day.
-    fn batch_of(&self, case: &Case, form: Form) -> Result<Vec<data::BatchCase>> {
-        let mut members = self.batch_beside(case)?;
-        members.extend((!case.head().details.batch.is_empty()).then(|| case.clone()));
-        members.sort_by_key(|one| one.head().opened.as_ref().map(|stamp| stamp.at_ms));
-        let recipient = |one: &Case| match &one.head().life {
-            Lifecycle::Issued { received_by, at_ms, .. } => Some((received_by.clone(), at_ms / 86_400_000)),
-            _ => None,
-        };
-        let belongs = |one: &&Case| {
-            !one.is_annulled()
-                && !one.is_blocked()
-                // Each party gets the receipt, and so the access codes on it.
-                && if form == Form::Receipt { one.has_applicants_of(case) } else { recipient(one) == recipient(case) }
-        };
-        let row = |one: &Case| {
-            Some(data::BatchCase {
-                number: one.head().public_number()?.to_string(),
-                code: one.receipt_code(),
-                // The cases of a batch may end differently.
-                object: match form {
-                    Form::Receipt => one.object().to_owned(),
-                    _ => format!(
-                        "{} — {}",
-                        one.object(),
-                        crate::features::cases::papers::name(
-                            one,
-                            Item::Result,
-                            &self.query.world().catalogue
-                        )
-                    ),
-                },
-            })
-        };
-        Ok(members.iter().filter(belongs).filter_map(row).collect())
-    }
-}
-
 impl Call {
     /// Returns the HTML of a stored sheet, if the caller may read it.
     pub(crate) async fn sheet(&self, id: FileId) -> Result<String> {
@@ -132,6 +73,27 @@ impl Call {
         }
         let (_, bytes) = self.read_file_bytes(id).await?;
         Ok(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    /// Returns the newest print of a form that still says what `data` says, apart from the act of printing. A new template alone makes
+    /// no print outdated, so each is compared under its own.
+    async fn current_print<'a>(
+        &self,
+        case: &'a Case,
+        form: Form,
+        data: &data::Case,
+    ) -> Result<Option<&'a Print>> {
+        let mut digests = BTreeMap::new();
+        for print in case.prints().rev().filter(|print| print.sheet.form == form.code()) {
+            let template = (print.sheet.version, print.sheet.of_service);
+            if let Entry::Vacant(unknown) = digests.entry(template) {
+                unknown.insert(self.digest(form, &case.head().service, template, data.clone()).await?);
+            }
+            if digests[&template] == Some(print.sheet.applicants) {
+                return Ok(Some(print));
+            }
+        }
+        Ok(None)
     }
 
     /// Stores a sheet, with a timeout that leaves time to respond without storing it.
@@ -166,13 +128,14 @@ pub(crate) async fn print(
     expect_len("note", &message.note, TEXT_MAX).map_err(Failure::Refused)?;
     call.read_barrier(None).await?;
     let case = call.readable_case(&target.id)?.value;
-    let (scope, world) = (call.scope()?, call.query.world());
-    let office = case.other_holder().filter(|holder| scope.covers(holder)).unwrap_or(&case.head().office);
     call.expect_officer(&case)?;
+    let case = if form == Form::Refund { call.with_verdicts(case).await? } else { case };
+    let (scope, world) = (call.scope()?, call.query.world());
+    let office =
+        &case.other_holder().filter(|holder| scope.covers(holder)).unwrap_or(&case.head().office).to_owned();
     if form == Form::Fee {
         case.expect_payable(&world.catalogue).map_err(Failure::Refused)?;
     }
-    let case = if form == Form::Refund { call.as_judged(case.clone())? } else { case.clone() };
     let balance = case.balance(&world.catalogue);
     if form == Form::Refund {
         if let Some(known) = case.refunds().last().filter(|_| balance.refundable == 0) {
@@ -197,115 +160,20 @@ pub(crate) async fn print(
     };
     // A visitor is waiting for these forms, so they are returned even if file storage fails.
     let awaited = matches!(form, Form::Receipt | Form::Issue);
-    let mut filled = sheets::case(&case, &world.catalogue, &world.directory);
-    if form == Form::Fee {
-        // A region's own template of the slip also prints `amount` as the sum to pay.
-        filled.fee.amount = super::fee::written(balance.unpaid);
-    }
-    if form == Form::Issue {
-        // The receipt is for the latest hand-out, so it names only the parties whose copies that covered.
-        let (latest, mut parties) =
-            (case.steps().filter(|record| record.step.kind().hands_out()).last(), case.parties().into_iter());
-        filled
-            .applicants
-            .retain(|_| parties.next().is_some_and(|party| case.hand_out_to(party.id) == latest));
-        let named = |one: &Document| sheets::paper(&case, Item::Document(one.number), &world.catalogue);
-        filled.originals =
-            latest.into_iter().flat_map(|record| case.returned_with(record)).map(named).collect();
-        let results = case.release(Way::Desk, &world.catalogue).unwrap_or_default();
-        filled.results = results
-            .into_iter()
-            .filter(|one| !(one.note.is_empty() && one.reference.is_empty()))
-            .map(named)
-            .collect();
-    }
-    if form == Form::Papers {
-        filled.moved = sheets::last_move(&case, &world.catalogue, &world.directory).ok_or_else(|| {
-            Failure::Refused(not_due("Сначала отметьте передачу документов", "a recorded move of papers"))
-        })?;
-    }
-    if matches!(form, Form::Issue | Form::PaperCopy | Form::Papers) {
-        filled.office = sheets::office(&world.directory, case.holding_office());
-    }
-    let application = call.application_of(&case)?;
-    application.add_to(&mut filled);
-    let mut applicants =
-        fingerprint(form, &filled, wants_blank.then(|| blank.as_ref().map_or(0, |blank| blank.number)));
-    if matches!(form, Form::Receipt | Form::Issue) {
-        filled.batch = call.batch_of(&case, form)?;
-    }
-    // Released versions made a receipt anew only in these cases, and their digests must still be recognised.
-    let has_rules = case.service(&world.catalogue).is_some_and(|service| !service.details.rules.is_empty());
-    let has_late_documents = filled.documents.iter().any(|one| !one.added_at.is_empty());
-    if !filled.batch.is_empty() || form == Form::Receipt && (has_rules || has_late_documents) {
-        let fee = (&filled.fee.amount, &filled.fee.paid, &filled.fee.status);
-        applicants = sha256(
-            json!([applicants, filled.batch, filled.documents, filled.missing, fee]).to_string().as_bytes(),
-        );
-    }
-    // The sheet of a revoked hand-out names another day, and perhaps another recipient.
-    if let Some(revocation) = case.revoked_steps().next_back().filter(|_| form == Form::Issue) {
-        applicants = sha256(&[&applicants[..], &revocation.number.to_be_bytes()[..]].concat());
-    }
-    // A receipt is made anew when anything that it states has changed.
-    let (released, fee) = (applicants, &filled.fee);
-    let stated =
-        [&fee.reference, &fee.exemption, &filled.ready_by, &filled.missing_until, &filled.collect_in];
-    if form == Form::Receipt {
-        let fee = [&fee.amount, &fee.paid, &fee.status, &fee.payer];
-        applicants =
-            sha256(json!([released, stated, fee, filled.documents, filled.missing]).to_string().as_bytes());
-    }
-    let current = |print: &&Print| {
-        print.sheet.form == form.code() && [applicants, released].contains(&print.sheet.applicants)
+    // The queue reserves the number shortly after the case is created.
+    let has_numbers = level::allows(call.platform.level(), level::NUMBERS);
+    let is_signed_early = case.state() == State::Draft && matches!(form, Form::Application | Form::Consent);
+    let case = if is_signed_early && has_numbers && case.head().number.is_none() {
+        call.wait_for_number::<Case>(case.id(), &mut None, |one| one.head().number.is_some())
+            .await
+            .unwrap_or(case)
+    } else {
+        case
     };
-    let (mut read_failure, mut once) = (None, message.once);
-    if let Some(known) = case.prints().rfind(current).filter(|_| message.once && form != Form::Refund) {
-        match call.sheet(known.sheet.file.id).await {
-            Ok(sheet)
-                if known.sheet.applicants != applicants
-                    && stated.iter().any(|text| !sheet.contains(*text)) => {}
-            Ok(sheet) => return Ok(answer(None, sheet, known)),
-            // The sheet was printed through the cluster and the link is now down, so render it again.
-            Err(failure) if failure.reason() == LINE_NEEDED.code => once = false,
-            Err(failure) if awaited => read_failure = Some(failure),
-            Err(failure) => return Err(failure),
-        }
-    }
-
-    let mut stamp = now(&call);
-    let window =
-        world.directory.window_of(&call.request.workstation).filter(|window| window.office == *office);
-    stamp.window = window.map(|window| window.number.clone()).unwrap_or_default();
-    let mut data = data::Case {
-        status_address: call.form_renderer.status_address(),
-        printed: sheets::act(&world.directory, office, &stamp),
-        note: message.note.trim().to_owned(),
-        ..filled
-    };
-    // What is signed before the acceptance has the number that is reserved for the case.
-    if case.state() == State::Draft
-        && matches!(form, Form::Application | Form::Consent)
-        && level::allows(call.platform.level(), level::NUMBERS)
-    {
-        let numbered =
-            call.wait_for_number::<Case>(case.id(), &mut None, |one| one.head().number.is_some()).await;
-        data.number =
-            numbered.and_then(|one| one.head().number).map(|number| number.to_string()).unwrap_or_default();
-    }
-    if let Some(event) = confirmed_by(form, &data.note) {
-        case.expect_happened(event).map_err(Failure::Refused)?;
-    }
-    // The queue assigns the case number shortly after the case is created.
-    if form == Form::Receipt && data.number.is_empty() && level::allows(call.platform.level(), level::NUMBERS)
-    {
-        return Err(Failure::Refused(not_due(
-            "Номер дела ещё присваивается",
-            "a case that has got its number: try again",
-        )));
-    }
-    let mut shows = Vec::new();
-    if let Some(requested) = (form == Form::PaperCopy).then(|| message.original.unwrap_or_default()) {
+    let (mut shows, mut original) = (Vec::new(), data::Original::default());
+    if form == Form::PaperCopy {
+        case.expect_happened(Confirms::Registration).map_err(Failure::Refused)?;
+        let requested = message.original.unwrap_or_default();
         if let Some(Of::Document(number)) = requested.of {
             shows.extend(case.scan(number).iter().flat_map(|scan| &scan.files).map(|file| file.id));
         }
@@ -318,18 +186,57 @@ pub(crate) async fn print(
                 }
             }
         }
-        data.original = call.original(&case, requested).await?;
+        original = call.original(&case, requested).await?;
     }
-    let rendered = match blank {
+    let application = call.application_of(&case)?;
+    let batch = if awaited { call.batch_beside(&case)? } else { Vec::new() };
+    let stated = case_data::data(
+        form,
+        &case,
+        Beside { world: &world, application: &application, batch: &batch, original },
+    );
+    let blank_digest = blank.as_ref().map(|blank| blank.digest(&stated, &application.answers));
+    let known = match blank_digest {
+        _ if !message.once || form == Form::Refund => None,
+        Some(digest) => case.prints().rfind(|print| print.sheet.applicants == digest),
+        None => call.current_print(&case, form, &stated).await?,
+    };
+    let (mut read_failure, mut once) = (None, message.once);
+    if let Some(known) = known {
+        match call.sheet(known.sheet.file.id).await {
+            Ok(sheet) => return Ok(answer(None, sheet, known)),
+            // The sheet was printed through the cluster and the link is now down, so render it again.
+            Err(failure) if failure.reason() == LINE_NEEDED.code => once = false,
+            Err(failure) if awaited => read_failure = Some(failure),
+            Err(failure) => return Err(failure),
+        }
+    }
+
+    let mut stamp = now(&call);
+    let window =
+        world.directory.window_of(&call.request.workstation).filter(|window| window.office == *office);
+    stamp.window = window.map(|window| window.number.clone()).unwrap_or_default();
+    let data = data::Case {
+        status_address: call.form_renderer.status_address(),
+        printed: sheets::act(&world.directory, office, &stamp),
+        note: message.note.trim().to_owned(),
+        ..stated.clone()
+    };
+    if let Some(event) = confirmed_by(form, &data.note) {
+        case.expect_happened(event).map_err(Failure::Refused)?;
+    }
+    case_data::expect_stated(form, &data, has_numbers).map_err(Failure::Refused)?;
+    let (rendered, digest) = match blank {
         Some(blank) => {
             let (rendered, pdf) = call.print_blank(office, blank, (&data, &application.answers)).await?;
             shows.push(pdf);
-            rendered
+            (rendered, blank_digest)
         }
         None => {
-            let number = data.number.clone();
-            let rendered = call.render_form(form, &case.head().service, data).await?;
-            Rendered { html: pages::numbered(&rendered.html, &number), ..rendered }
+            let (number, service) = (data.number.clone(), &case.head().service);
+            let rendered = call.render_form(form, service, data).await?;
+            let digest = call.digest(form, service, (rendered.version, rendered.of_service), stated).await?;
+            (Rendered { html: pages::numbered(&rendered.html, &number), ..rendered }, digest)
         }
     };
     let stored = match read_failure {
@@ -351,7 +258,8 @@ pub(crate) async fn print(
         form: form.code().to_owned(),
         version: rendered.version,
         of_service: rendered.of_service,
-        applicants,
+        // A template that needs the act of printing has no digest, and its sheet is never reused.
+        applicants: digest.unwrap_or_else(|| sha256(rendered.html.as_bytes())),
         file,
         shows,
         kopecks: if form == Form::Refund && call.platform.level() >= level::LEDGERS {

@@ -154,6 +154,32 @@ impl Call {
         self.run_template(render).await?.map_err(|error| template_invalid(&error))
     }
 
+    /// Returns the hash of a sheet under one template, which is given by its version and by whether it is the service's own. Returns
+    /// `None` if there is no such template, or if it fails.
+    pub async fn digest(
+        &self,
+        form: Form,
+        service: &str,
+        (version, of_service): (u32, bool),
+        data: impl Serialize + Send + 'static,
+    ) -> Result<Option<[u8; 32]>> {
+        let text = if version == 0 {
+            Some(form.shipped().to_owned())
+        } else {
+            let versions = self.form_versions(form, if of_service { service } else { "" })?;
+            versions
+                .iter()
+                .find(|one| one.number == version)
+                .map(|one| self.form_text(one))
+                .transpose()?
+                .flatten()
+        };
+        self.run_template(move || {
+            Some(okno_domain::exchange::sha256(render_html(&text?, &data).ok()?.as_bytes()))
+        })
+        .await
+    }
+
     /// Stores a sheet as a file that the office's officers may read. Requires feature level 6.
     pub async fn store_sheet(&self, office: &str, form: Form, html: &str) -> Result<FileRef> {
         self.require_level(level::DOCUMENTS).await?;

@@ -6,8 +6,7 @@ use crate::{
     access::scope::Scope,
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    features::cases::old_numbers::id_by_old_number,
-    lookup::{case_ref, case_unknown},
+    lookup::case_unknown,
     wire::required,
 };
 use crate::{
@@ -21,7 +20,6 @@ use okno_domain::{
     directory::Role,
     entity::{EntityRef, Kind},
     level,
-    number::{CaseNumber, InvalidNumber},
     office_sync::HallOwner,
     refusal::{CASE_NOT_ON_TRANSFER, SENDER_OFFLINE, TRANSFER_EXISTS, TRANSFER_UNKNOWN, refuse},
     transfer::{
@@ -31,7 +29,6 @@ use okno_domain::{
 };
 use okno_infra::identity;
 use okno_proto::v1;
-use okno_runtime::CaseFilter;
 use std::time::{Duration, Instant};
 
 const PAGE: (u32, u32) = (25, 100);
@@ -126,35 +123,9 @@ impl Call {
     /// Finds a case in the caller's offices by its id, or by its typed or scanned number.
     async fn case_typed(&self, text: &str) -> Result<Case> {
         required("case", text)?;
-        let imported = id_by_old_number(self, text).await?;
-        let text = imported.as_deref().unwrap_or(text);
-        let by = match (case_ref(text), text.trim().parse::<CaseNumber>()) {
-            (Ok(target), _) => Ok(target.id),
-            (_, Ok(number)) => Err(CaseFilter::Number(number)),
-            (_, Err(InvalidNumber::CheckDigit)) => {
-                return Err(Failure::field(
-                    "case",
-                    "контрольная цифра не сходится: в номере ошибка",
-                    "the check digit is wrong: there is a mistake in the number",
-                ));
-            }
-            (_, Err(InvalidNumber::Form)) => {
-                return Err(Failure::field(
-                    "case",
-                    "ожидается номер дела из 11 цифр",
-                    "expected a case's number of 11 digits, or its id",
-                ));
-            }
-        };
         self.read_barrier(None).await?;
-        let case = match by {
-            Ok(id) => self.stored_case(&id)?,
-            Err(filter) => {
-                let found =
-                    self.query.list_cases(&filter, None, 1).map_err(|error| self.storage_failure(error))?;
-                found.cases.into_iter().next().ok_or_else(case_unknown)?.value
-            }
-        };
+        let scope = self.scope()?;
+        let case = self.typed_case("case", text, |case| scope.covers_case(case))?;
         self.check_case(&case)?;
         Ok(case)
     }

@@ -4,6 +4,7 @@ use super::{Also, PAGE};
 use crate::{
     backend::Backend,
     call::{Call, NodeRead, NodeWrite},
+    case_numbers::NamedCase,
     event_text::{EventText, event_text},
     failure::{Failure, Language, Result},
     lookup::{case_ref, case_unknown},
@@ -16,17 +17,13 @@ use okno_domain::{
     entity::{EntityRef, Kind},
     entry,
     erasure::Tombstone,
-    number::{CaseNumber, InvalidNumber},
     privacy::{self, HoldChange, Restriction, Restrictions},
     refusal::{COMPLAINT_UNKNOWN, RECORD_ERASED, REGISTER_ENTRY_UNKNOWN, refuse},
     registry::AnyCommand,
     typed,
 };
 use okno_proto::v1;
-use okno_runtime::{
-    CaseFilter,
-    personal::{Content, PersonalCopy, Record, scope_name},
-};
+use okno_runtime::personal::{Content, PersonalCopy, Record, scope_name};
 
 impl Backend {
     /// Returns a typed line without the people of `records`, because it outlasts their data.
@@ -59,23 +56,9 @@ impl Backend {
         let snapshot = self.blocking_read(|| self.query.snapshot())?;
         let (found, unknown) = match text.split_once('/').unwrap_or(("case", text)) {
             ("case", case) => {
-                let found = match (case_ref(case), case.parse::<CaseNumber>()) {
-                    (Ok(entity), _) => Some(entity),
-                    (_, Ok(number)) => self.blocking_read(|| {
-                        match snapshot.list_cases(&CaseFilter::Number(number), None, 1)?.cases.pop() {
-                            Some(case) => {
-                                Ok(Some(EntityRef { kind: Kind::Case, id: case.value.id().to_owned() }))
-                            }
-                            None => snapshot.erased_by_number("", &number.to_string()),
-                        }
-                    })?,
-                    (_, Err(InvalidNumber::CheckDigit)) => {
-                        return Err(invalid(
-                            "в номере дела ошибка: сверьте цифры",
-                            "the check digit of the number is wrong",
-                        ));
-                    }
-                    (_, Err(InvalidNumber::Form)) => return Err(form()),
+                let found = match self.named_case("record", case, |_| false)? {
+                    NamedCase::Id(id) | NamedCase::Erased(id) => Some(EntityRef { kind: Kind::Case, id }),
+                    NamedCase::Unknown => None,
                 };
                 (found, case_unknown())
             }

@@ -161,7 +161,7 @@ async fn search_region(
         // The conversion requires an office, which the search replaces.
         Some(By::Name(by) | By::Phone(by)) => "all".clone_into(&mut by.office),
         Some(By::Number(text)) => {
-            imported = call.blocking_read(|| call.query.snapshot()?.cases_by_old_number(text))?;
+            imported = call.cases_by_old_number(text)?;
         }
         Some(By::Applicant(_) | By::Object(_)) => {}
         _ => {

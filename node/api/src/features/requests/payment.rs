@@ -138,7 +138,8 @@ pub(crate) async fn print(
         form: Form::Payment.code().to_owned(),
         version: printed.version,
         of_service: false,
-        applicants: sha256(&forms::parties::fingerprint(&filled.applicants)),
+        // This sheet is never reused.
+        applicants: sha256(printed.html.as_bytes()),
         file: printed.file,
         shows: Vec::new(),
     };

@@ -10,6 +10,7 @@ use super::{
     people::FieldErrors,
     service,
 };
+use crate::visit::CLAIMS_LEVEL;
 use crate::{
     prelude::*,
     screens::prints,
@@ -150,6 +151,7 @@ pub async fn store(reception: &mut Reception, contents: &Contents, cases: &[&str
     ));
     let (sent, is_stated) = (Fields::read(draft.get("fee_sent").as_bytes()), !std::ptr::eq(payment, &none));
     let (mut paid, mut reused) = (0, draft.get("fee_reused").to_owned());
+    let mut is_warned = false;
     for (n, case_id) in cases.iter().map(|id| (*id).to_owned()).enumerate() {
         let v1::RecordFeeRequest { reference, paid_kopecks, checked, exemption, .. } =
             payment.record(n, cases.len());
@@ -165,6 +167,7 @@ pub async fn store(reception: &mut Reception, contents: &Contents, cases: &[&str
                 assessed_kopecks: payment.assessed.or(sent.has("assessed").then_some(0)),
             };
             let stored = signed.call(request).await?;
+            is_warned |= !stored.warnings.is_empty();
             (own, reused) = (
                 stored.paid_kopecks,
                 if stored.warnings.is_empty() { String::new() } else { payment.reference.clone() },
@@ -187,6 +190,23 @@ pub async fn store(reception: &mut Reception, contents: &Contents, cases: &[&str
     if !is_stated {
         return Ok(());
     }
+    // A disputed payment that the fields no longer hold must not count among the others.
+    if signed.has_level(CLAIMS_LEVEL) && (is_warned || !reused.is_empty()) {
+        reused.clear();
+        for id in cases {
+            let ledger = super::visits::case(signed, id).await?.ledger.unwrap_or_default();
+            for one in ledger
+                .payments
+                .iter()
+                .filter(|one| ledger.disputes.iter().any(|own| own.reference == one.reference))
+            {
+                let is_typed = !payment.reference.is_empty()
+                    && digits_and_letters(&one.reference) == digits_and_letters(&payment.reference);
+                paid -= if is_typed { 0 } else { one.paid_kopecks.min(paid) };
+                reused.clone_from(if is_typed { &payment.reference } else { &one.reference });
+            }
+        }
+    }
     let mut sent = Fields::default();
     sent.merge(Fields::from_iter([
         ("reference", &*payment.reference),
@@ -203,6 +223,18 @@ pub async fn store(reception: &mut Reception, contents: &Contents, cases: &[&str
             ("fee_other", paid.saturating_sub(payment.paid).to_string()),
         ])
         .await
+}
+
+/// Returns a reference without the separators that a node may have removed.
+fn digits_and_letters(reference: &str) -> String {
+    reference.chars().filter(|letter| letter.is_alphanumeric()).collect()
+}
+
+/// Returns true if the reception's cases have a payment that another case holds, and that the typed one does not replace.
+pub fn is_reused(draft: &Fields, payment: &Payment) -> bool {
+    let (reused, sent) = (draft.get("fee_reused"), Fields::read(draft.get("fee_sent").as_bytes()));
+    !reused.is_empty()
+        && (payment.reference == reused || draft.has("fee_sent") && sent.get("reference") != reused)
 }
 
 /// Takes the draft's payment out of a case that the reception drops.
@@ -447,7 +479,13 @@ pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageR
         "print" => {
             let (slips, notes) = prints::together(&reception.signed, &cases, &["fee"]).await?;
             // The typed payment is in the cases now, and the fields are free for the one by this slip.
-            let payment = Payment::of(reception.paying(), &service, &reception.fields).unwrap_or_default();
+            let mut payment =
+                Payment::of(reception.paying(), &service, &reception.fields).unwrap_or_default();
+            if reception.signed.has_level(CLAIMS_LEVEL)
+                && payment.reference == reception.fields.get("fee_reused")
+            {
+                payment.paid = 0;
+            }
             reception.fields.retain(|name, _| !["fee_reference", "fee_paid", "fee_checked"].contains(&name));
             let mut stored = Fields::read(reception.fields.get("fee_sent").as_bytes());
             stored.retain(|name, _| name != "reference");

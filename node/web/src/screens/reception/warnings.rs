@@ -34,10 +34,8 @@ impl Warnings {
             );
             all.extend(other_owner(reception, &party).await?.map(|owner| format!("{name}{text} {owner}.")));
         }
-        let is_reused = contents
-            .payment
-            .as_ref()
-            .is_some_and(|payment| draft.has("fee_reused") && payment.reference == draft.get("fee_reused"));
+        let is_reused =
+            contents.payment.as_ref().is_some_and(|payment| super::fee::is_reused(draft, payment));
         let is_stale = draft.has("printed") && draft.get("printed") != contents.signed();
         if let Some(payment) =
             contents.payment.as_ref().filter(|payment| payment.paid > 0 && payment.unpaid() > 0)

@@ -12,7 +12,7 @@ const SUBJECTS: [&str; 8] =
 const CODES: &str = "case_id case record transfer_id draft_id with_case_id with_case_ids after_case_ids complaint_id file_id signs \
     office to_office window to_window service to_service category channel officer expected_officer ask code key batch kind form \
     topic without exemption replaces grounds uin answers_json email phone call day until registered_on SuspendStep.reason \
-    HandleAuthoritySetRequest.ground AddCommentRequest.addressee AttachTransferScanRequest.name";
+    HandleAuthoritySetRequest.ground AddCommentRequest.addressee SettleDisputeRequest.reference AttachTransferScanRequest.name";
 /// These messages describe the applicant, a file or a request to a state system. Their readers have tests of their own.
 const OTHER_MESSAGES: [&str; 10] = [
     "RequestMeta",

@@ -31,8 +31,8 @@ pub struct Sheet {
     pub version: u32,
     /// True if a service-specific template was used.
     pub of_service: bool,
-    /// The SHA-256 of the applicant data used for rendering. After a correction, it prevents an older sheet
-    /// from being reused. For an application it also covers the answers, and for a payment slip the fee.
+    /// The SHA-256 of what the sheet states, without the act of printing. A sheet is reused only while that stays the same.
+    /// Releases up to 0.4.0 hashed mainly the applicants.
     pub applicants: [u8; 32],
     pub file: FileRef,
     /// Files whose pages the form displays without embedding them, as a paper copy or a filled blank does. They are retained as
@@ -64,7 +64,7 @@ impl Case {
     }
 
     /// Records a print, or returns the existing one with the same bytes. With `once`, an existing print of
-    /// the same form for the same applicants is also reused.
+    /// the same form that states the same is also reused.
     pub(crate) fn record_print(
         &self,
         sheet: &Sheet,

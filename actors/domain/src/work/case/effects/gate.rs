@@ -194,7 +194,12 @@ impl Gate<'_> {
         }
         // Answers that a command states anew are those of the new parties. Refilled ones follow only the party's details.
         let is_answered = command.is_some_and(|own| own.opening().is_some() && own.answers().is_some());
-        if !left.is_empty() && !is_answered && level::allows(self.context.level, level::CLAIMS) {
+        let is_outdated = !left.is_empty() || self.before.has_outdated_answers();
+        if is_outdated
+            && !is_answered
+            && !self.after.has_outdated_answers()
+            && level::allows(self.context.level, level::CLAIMS)
+        {
             self.add(self.after.answers().map(|answers| Entry::AnswersOutdated(answers.body.number).into()));
         }
         // An exemption is the payer's own. A submission states it anew.

@@ -7,7 +7,7 @@
 //! read the form. The case only checks that they were validated against the right form.
 
 use crate::{
-    case::{Case, Event, Reply, State, check, decide::done, ledger::Entry},
+    case::{Case, Event, Reply, State, check, decide::done},
     catalogue::{Catalogue, Route, Service},
     entity::{BodyWrite, Context, Decision, Refusal},
     exchange::{BODY_BYTES_MAX, BodyRef, Content},
@@ -192,9 +192,8 @@ impl Case {
             && let Some(service) = context.catalogue.edition(&self.root.service, own.edition.number)
         {
             let stored = self.stored_answers(&refilled.answers, service, context)?;
-            let outdated = self.has_outdated_answers().then_some(Entry::AnswersOutdated(stored.body.number));
+
             decision.events.push(Event::AnswersPut(Box::new(stored)));
-            decision.events.extend(outdated.map(Event::from));
         }
         Ok(decision)
     }

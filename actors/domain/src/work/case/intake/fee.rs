@@ -4,16 +4,22 @@
 
 use crate::{
     case::{
-        Case, Event, Reply, check,
+        Case, Event, Reply,
+        amend::explained,
+        check,
         decide::done,
-        ledger::money::{Payment, PaymentChange},
+        ledger::{
+            claims::Standing,
+            money::{Payment, PaymentChange},
+        },
         officer::is_done,
     },
     catalogue::{Catalogue, Fee, Service},
     entity::{Context, Decision, Refusal},
     limits,
     refusal::{
-        CASE_CLOSED, FEE_EXEMPTION_UNKNOWN, FEE_NONE, FEE_UNDERPAID, FEE_UNPAID, FIELD_INVALID, refuse,
+        CASE_CLOSED, FEE_EXEMPTION_UNKNOWN, FEE_NONE, FEE_UNDERPAID, FEE_UNPAID, FIELD_INVALID,
+        PAYMENT_CONFLICT, refuse,
     },
     typed,
     validators::expect_line,
@@ -193,6 +199,25 @@ impl Case {
                 total: 0,
                 checked: false,
             };
+            let counts =
+                |one: &&Payment| !one.is_same(&payment) && self.claim_on(one).standing != Standing::Disputed;
+            let (others, due) = (
+                foreign.iter().filter(counts).map(|one| one.share).sum::<u64>(),
+                self.fee(context.catalogue).map_or(0, |fee| fee.kopecks),
+            );
+            // It may be the same money under another reference, which must not become refundable.
+            if others >= due && foreign.iter().all(|one| !one.is_same(&payment)) {
+                return Err(explained(
+                    PAYMENT_CONFLICT,
+                    "Оплата уже записана в деле. Второй платёж записывает специалист",
+                    "The case has its payment already. An officer records a second one",
+                ));
+            }
+            if others + payment.share < due {
+                return Err(refuse(FEE_UNDERPAID)
+                    .with("due_kopecks", due.to_string())
+                    .with("paid_kopecks", payment.share.to_string()));
+            }
             let replaces = Vec::from_iter(own.iter().map(|one| one.reference.as_str())).join(", ");
             return self.pay(&PaymentChange { payment, replaces, ..PaymentChange::default() }, context);
         }

@@ -104,6 +104,10 @@ impl Case {
         self.is_annulled() || self.is_withdrawn() && self.root.due.is_none()
     }
 
+    fn has_moved_share(&self, payment: &Payment) -> bool {
+        self.ledger().money.taken.iter().any(|(_, references)| references.contains(&payment.reference))
+    }
+
     /// Returns the id of the party that pays now, or 0 if there is none.
     fn payer_id(&self, catalogue: &Catalogue) -> u32 {
         self.parties().get(self.payer(catalogue) - 1).map_or(0, |party| party.id)
@@ -114,6 +118,7 @@ impl Case {
         let (old, new) = (self.payments(), after.payments());
         let is_revived = self.is_void() && !after.is_void();
         let is_untouched = old == new
+            && self.ledger().money.taken == after.ledger().money.taken
             && self.ledger().money.given == after.ledger().money.given
             && self.applicants == after.applicants;
         if !level::allows(context.level, level::CLAIMS) || is_untouched && !is_revived {
@@ -127,6 +132,10 @@ impl Case {
                 payer: after.payer_id(context.catalogue),
                 reporter: Some(context.origin.principal.clone()),
             };
+            // The annulled case has given this share out of its granted money.
+            if after.has_moved_share(payment) && !self.has_moved_share(payment) {
+                return Claim { standing: Standing::Granted, ..fresh };
+            }
             let Some(was) = old.iter().find(|one| one.is_same(payment)) else { return fresh };
             let known = self.claim_on(was);
             let asks_more = after.kept_of(payment) > self.kept_of(was)
@@ -200,10 +209,40 @@ impl Case {
         self.unjudged().into_iter().map(judge).collect()
     }
 
-    /// Plans the verdicts on the unjudged payments. `claimants` must have been read after this case. A void case first gives up
-    /// what this one is granted, so that it cannot refund that.
+    /// Returns true if both cases recorded a payment below feature level 12, and the other one must give way: it was opened later,
+    /// and none of its money has left.
+    fn precedes(&self, other: &Self, own: &Payment, theirs: &Payment) -> bool {
+        let opened = |case: &Self| (case.root.opened.as_ref().map(|stamp| stamp.at_ms), case.id.clone());
+        [self.claim_on(own), other.claim_on(theirs)].iter().all(|claim| claim.standing == Standing::Earlier)
+            && opened(self) < opened(other)
+            && other.refunds().next().is_none()
+            && other.ledger().money.given.is_empty()
+    }
+
+    /// Plans the verdicts on the unjudged payments. `claimants` must have been read after this case. Other cases first give up what
+    /// this one is granted, so that they cannot refund it.
     pub fn plan_verdicts(&self, claimants: &Claimants, catalogue: &Catalogue) -> Plan {
-        let (verdicts, mut plan) = (self.verdicts(claimants, catalogue), Plan::new());
+        let (mut plan, mut rest) = (Plan::new(), claimants.clone());
+        for own in self.unjudged() {
+            for other in self.rivals(&own, &claimants.cases, catalogue) {
+                for theirs in
+                    other.payments().iter().filter(|one| one.is_same(&own) && self.precedes(other, &own, one))
+                {
+                    let verdict = Verdict {
+                        reference: theirs.reference.clone(),
+                        claimed_ms: other.claim_on(theirs).claimed_ms,
+                        is_granted: false,
+                    };
+                    plan.push(other.order(Command::Judge(vec![verdict])));
+                    let entry = other
+                        .restated(&theirs.reference, |claim| Claim { standing: Standing::Disputed, ..claim });
+                    for copy in rest.cases.iter_mut().filter(|copy| copy.id == other.id) {
+                        entry.iter().for_each(|entry| copy.apply_entry(entry));
+                    }
+                }
+            }
+        }
+        let (claimants, verdicts) = (&rest, self.verdicts(&rest, catalogue));
         for (own, _) in self.unjudged().iter().zip(&verdicts).filter(|(_, verdict)| verdict.is_granted) {
             let holders = self
                 .rivals_for(own, &claimants.cases, |other, payment| other.held_of(payment, false, catalogue));
@@ -216,6 +255,26 @@ impl Case {
             }
         }
         plan.push(self.order(Command::Judge(verdicts)));
+        plan
+    }
+
+    /// Plans that other cases claim their disputed shares of this case's payments again, where those fit now. The cases of a batch
+    /// get their new shares one after the other, so the first may have been disputed by the old share of the next.
+    pub fn plan_reclaims(&self, claimants: &Claimants, catalogue: &Catalogue) -> Plan {
+        let (own, mut plan) = (self.payments(), Plan::new());
+        for other in claimants.cases.iter().filter(|other| {
+            other.id != self.id && !other.is_void() && !other.is_blocked() && !claimants.is_cut
+        }) {
+            let fits = |payment: &Payment| {
+                other.claim_on(payment).standing == Standing::Disputed
+                    && own.iter().any(|one| one.is_same(payment))
+                    && other.rivals(payment, &claimants.cases, catalogue).is_empty()
+            };
+            let reclaim = |payment: Payment| {
+                other.order(Command::SettleDispute { reference: payment.reference, overrule: false })
+            };
+            plan.extend(other.payments().into_iter().filter(fits).map(reclaim));
+        }
         plan
     }
 

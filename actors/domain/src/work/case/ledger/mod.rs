@@ -275,7 +275,6 @@ impl Case {
             (List::Recalled, authority, self.is_recalled()),
             (List::Batch, batch, !batch.is_empty()),
             (List::Object, self.object(), !self.object().is_empty()),
-            (List::Claimed, "", self.has_claim(Standing::Claimed)),
             (List::Disputed, office, self.has_claim(Standing::Disputed) && !self.is_void()),
         ];
         let references =

@@ -314,7 +314,9 @@ impl Case {
     ) -> Result<Decision<Self>, Refusal> {
         let mut money = self.money();
         let before = money.given.remove(to).unwrap_or_default();
-        if sum(shares).saturating_sub(sum(&before)) > self.balance(context.catalogue).refundable {
+        // A plan gives disputed money only to the draft that holds it.
+        let balance = self.balance(context.catalogue);
+        if sum(shares).saturating_sub(sum(&before)) > balance.refundable + balance.disputed {
             return Err(changed());
         }
         money.given.extend((!shares.is_empty()).then(|| (to.to_owned(), shares.to_vec())));

@@ -283,10 +283,23 @@ impl Case {
             .fee(catalogue)
             .filter(|_| fits && self.shares_party_with(draft))
             .map_or(0, |fee| fee.kopecks);
-        let mut wanted = due.saturating_sub(own).min(self.balance(catalogue).refundable + sum(&given));
-        let undisputed = payments.iter().filter(|one| self.claim_on(one).standing != Standing::Disputed);
-        let shares = undisputed.filter_map(|one| {
-            let share = wanted.min(self.kept_of(one) + sum(given.iter().filter(|own| own.is_same(one))));
+        // A clerk may have typed the payment into the draft first, which has made this case give it up.
+        let yielded = |one: &Payment| {
+            let typed = draft
+                .payments()
+                .into_iter()
+                .filter(|own| own.is_same(one) && draft.claim_on(own).standing == Standing::Granted);
+            (self.claim_on(one).standing == Standing::Disputed)
+                .then(|| sum(&Vec::from_iter(typed)).min(self.kept_of(one)))
+        };
+        let balance = self.balance(catalogue);
+        let movable = balance.refundable
+            + sum(&given)
+            + payments.iter().filter_map(yielded).sum::<u64>().min(balance.disputed);
+        let mut wanted = due.saturating_sub(own).min(movable);
+        let shares = payments.iter().filter_map(|one| {
+            let left = yielded(one).unwrap_or_else(|| self.kept_of(one));
+            let share = wanted.min(left + sum(given.iter().filter(|own| own.is_same(one))));
             wanted -= share;
             let total = if self.root.details.batch.is_empty() { one.total.max(one.share) } else { one.total };
             (share > 0).then(|| Payment { share, total, ..one.clone() })

@@ -73,7 +73,13 @@ impl Command {
     pub(crate) fn is_follow_up(&self) -> bool {
         match self {
             Self::Ledger(own) => {
-                matches!(**own, Ledger::Move { .. } | Ledger::Give { .. } | Ledger::Take { .. })
+                matches!(
+                    **own,
+                    Ledger::Move { .. }
+                        | Ledger::Give { .. }
+                        | Ledger::Take { .. }
+                        | Ledger::SettleDispute { overrule: false, .. }
+                )
             }
             Self::ChooseNotices(_) => true,
             _ => false,

@@ -7,6 +7,7 @@
 
 use crate::{
     case::ledger::List,
+    case::ledger::claims::Standing,
     case::{Assignment, Case, Event, officer::is_done, part_name},
     entity::{Context, Decision, PartName, Row},
     level,
@@ -71,6 +72,7 @@ impl Case {
                 .keys
                 .iter()
                 .chain(&self.ledger().indexed.then(|| List::Service.key(&self.root.service)))
+                .chain(&self.has_claim(Standing::Claimed).then(|| List::Claimed.key("")))
                 .map(|key| rows::case_by_further_applicant(key, opened_ms, 0))
                 .collect();
         }

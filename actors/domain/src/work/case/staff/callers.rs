@@ -4,7 +4,7 @@ use crate::{
     access,
     case::{
         Case, Command, ExchangeState, FeeRecord, State, Step, StepKind, check, decide::known,
-        routes::centre_decides,
+        ledger::claims::Standing, routes::centre_decides,
     },
     catalogue::Catalogue,
     entity::{Context, Entity, Refusal, Serves},
@@ -181,7 +181,10 @@ impl Case {
         let old = self.root.fee.as_deref().cloned().unwrap_or_default();
         access::rights(context).is_some_and(|grant| grant.allows(Action::ReportPayments))
             && !(new.checked || new.reference.is_empty())
-            && (self.payments().iter().all(|own| !own.checked)
+            && (self
+                .payments()
+                .iter()
+                .all(|own| !own.checked || self.claim_on(own).standing == Standing::Disputed)
                 || self.top_up(new, context.catalogue).is_some())
             && new.exemption == old.exemption
     }

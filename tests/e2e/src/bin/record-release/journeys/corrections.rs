@@ -25,7 +25,8 @@ struct Entry {
 pub struct Corrections {
     /// The settings that the upgrade steps name for the release's programs.
     pub settings: toml::Table,
-    /// Patterns for `[JOURNEY] REQUEST | FACT: RECORDED -> NOW`, as a replay prints it.
+    /// Patterns for `[JOURNEY] REQUEST | FACT: RECORDED -> NOW`, as a replay prints it. One that ends in the name of a pass, such as
+    /// `(after the raise)`, explains only what differs in that pass alone.
     patterns: Vec<String>,
 }
 
@@ -50,19 +51,23 @@ impl Corrections {
         Self { settings: list.settings.remove(release).unwrap_or_default(), patterns }
     }
 
-    pub fn explain(&self, difference: &Difference) -> bool {
-        self.patterns.iter().any(|pattern| matches(pattern, difference))
+    pub fn explain(&self, difference: &Difference, passes: &[&str]) -> bool {
+        self.patterns.iter().any(|pattern| matches(pattern, difference, passes))
     }
 
     /// Describes each pattern that matches none of the differences.
-    pub fn unused(&self, found: &[&Difference]) -> Vec<String> {
-        let unused = self.patterns.iter().filter(|pattern| !found.iter().any(|one| matches(pattern, one)));
+    pub fn unused(&self, found: &BTreeMap<Difference, Vec<&str>>) -> Vec<String> {
+        let unused = self
+            .patterns
+            .iter()
+            .filter(|pattern| !found.iter().any(|(one, passes)| matches(pattern, one, passes)));
         unused
             .map(|pattern| format!("corrections.toml expects a difference that is absent: {pattern}"))
             .collect()
     }
 }
 
-fn matches(pattern: &str, difference: &Difference) -> bool {
-    fits(pattern, &format!("[{}] {}", difference.journey, difference.text))
+fn matches(pattern: &str, difference: &Difference, passes: &[&str]) -> bool {
+    let line = format!("[{}] {}", difference.journey, difference.text);
+    fits(pattern, &line) || matches!(passes, [only] if fits(pattern, &format!("{line} ({only})")))
 }

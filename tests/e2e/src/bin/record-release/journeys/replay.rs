@@ -56,8 +56,8 @@ pub async fn release(name: &str, corrections: &Corrections) -> Result<(), String
             found.entry(difference).or_default().push(pass);
         }
     }
-    let mut problems = corrections.unused(&Vec::from_iter(found.keys()));
-    found.retain(|difference, _| !corrections.explain(difference));
+    let mut problems = corrections.unused(&found);
+    found.retain(|difference, passes| !corrections.explain(difference, passes));
     for (Difference { line, journey, text }, passes) in found {
         let when = if let [only] = passes[..] { format!(" ({only})") } else { String::new() };
         problems.push(format!("{line} [{journey}] {text}{when}"));
