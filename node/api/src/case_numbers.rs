@@ -81,7 +81,7 @@ impl Backend {
                 "the check digit is wrong: there is a mistake in the number",
             ),
             ([], Err(InvalidNumber::Form)) => {
-                ("в номере дела 11 цифр", "expected a case's number of 11 digits, or its id")
+                ("в номере дела ошибка: в нём 11 цифр", "expected a case's number of 11 digits, or its id")
             }
             _ => (
                 "этот прежний номер есть у нескольких дел: впишите номер дела из 11 цифр",

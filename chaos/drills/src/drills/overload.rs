@@ -54,6 +54,8 @@ const NORMAL_WITHIN: Duration = Duration::from_secs(2);
 /// done each second.
 const RETRYING_SHARE: f64 = 0.8;
 const RETRYING_DONE_MIN: f64 = 0.5;
+/// The part of the first capacity that must be left after the floods.
+const CAPACITY_KEPT_MIN: f64 = RETRYING_SHARE * RETRYING_DONE_MIN;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Ending {
@@ -114,8 +116,11 @@ async fn overload(bench: &mut Bench) {
         );
     }
     // The first measurement is half a minute old, and the speed of a shared host can halve in that time.
-    let capacity = measure_capacity(bench, stock_call).await;
+    let (first, capacity) = (capacity, measure_capacity(bench, stock_call).await);
     bench.measure("waiting_callers_per_second_before_the_pause", capacity);
+    let detail =
+        format!("after the floods, the capacity was {capacity:.0} of its first {first:.0} calls a second");
+    bench.check(Invariant::FloodContained, capacity >= CAPACITY_KEPT_MIN * first, detail);
     pause_leader(bench, capacity * RETRYING_SHARE).await;
     bench.served_since(Instant::now(), NEXT_WRITE_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
