@@ -385,6 +385,23 @@ fn only_the_last_replayed_event_notifies_the_applicant() {
 }
 
 #[test]
+fn an_offline_choice_of_notices_that_loses_to_a_later_arrival_gets_a_task() {
+    for (offline, tasks) in [("anna@example.test", 0), ("other@example.test", 1)] {
+        let mut world = World::with_server();
+        world.level = okno_domain::level::SERVICES;
+        let id = open(&mut world);
+        let mut apart = Partition::of(world);
+        let choose = |email: &str| {
+            Command::ChooseNotices(Box::new(Addresses { email: email.into(), ..Addresses::default() }))
+        };
+        apart.office.case(&id, &choose(offline)).unwrap();
+        apart.wait(MINUTE_MS);
+        apart.cluster.by(("portal", "site"), |world| world.case(&id, &choose("anna@example.test"))).unwrap();
+        assert_eq!(apart.conflicts().len(), tasks, "{offline}");
+    }
+}
+
+#[test]
 fn a_case_that_was_accepted_when_numbers_had_run_out_gets_one_from_the_cluster() {
     let mut apart = Partition::of(World::with_server());
     let id = open(&mut apart.office);

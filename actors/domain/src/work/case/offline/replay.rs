@@ -182,6 +182,7 @@ impl Case {
             // The case already exists. Its id is derived from the opening request, so the cluster has
             // executed that same request.
             Command::Open(_) if self.exists() => nothing(),
+            // Another caller's choice has arrived later. The network may have held it back, so a head compares the two.
             Command::ChooseNotices(to)
                 if self.stored_choices().any(|own| {
                     (to.party == 0 || [0, to.party].contains(&own.to.party))
@@ -189,7 +190,8 @@ impl Case {
                         && own.by != context.origin.principal
                 }) =>
             {
-                nothing()
+                let differs = self.stored_choices().all(|own| !own.to.all().eq(to.all()));
+                nothing().with_warning(differs.then(|| self.moved_warning(false, None)))
             }
             // The address may belong to somebody who has left the case.
             Command::ChooseNotices(_) if self.has_other_basis(command, &synced.entry.footing) => {
