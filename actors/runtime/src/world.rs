@@ -33,6 +33,13 @@ pub struct World {
     pub directory: Arc<Directory>,
 }
 
+impl World {
+    /// Returns the catalogue as it stands at a moment.
+    pub fn at(&self, now_ms: i64) -> okno_domain::catalogue::Dated<'_> {
+        okno_domain::catalogue::Dated { catalogue: &self.catalogue, directory: &self.directory, now_ms }
+    }
+}
+
 /// True for kinds whose entities are part of the [`World`].
 pub fn is_world(kind: &str) -> bool {
     kind == Kind::Catalogue.name() || kind == Kind::Directory.name()

@@ -240,6 +240,8 @@ pub struct Original {
     pub sha256: String,
     /// The URLs of the images of its pages.
     pub pages: Vec<String>,
+    /// The number of files that are embedded in the document, and that the copy does not show.
+    pub attachments: u32,
     /// The document's contents, if it is a text.
     pub text: String,
     /// True if everything that is printed has a verified signature.

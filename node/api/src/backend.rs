@@ -171,7 +171,6 @@ impl Backend {
         let (origin, deadline) =
             (Origin { principal, workstation: workstation.to_owned() }, Instant::now() + timeout);
         if let AnyCommand::Case(own) = &command
-            && own.is_rehearsed()
             && let Err(failure) = Box::pin(self.prepare_for_task(&origin, &target.id, own, deadline)).await
         {
             return match failure {

@@ -88,6 +88,9 @@ fn to_json(event: &AnyEvent) -> Option<Value> {
         AnyEvent::Mark(rating::Event::Given(given)) => json!({
             "event": "marks", "office": given.about.office, "service": given.about.service, "on": given.on, "marks": given.marks,
         }),
+        AnyEvent::Mark(rating::Event::Voided(given)) => json!({
+            "event": "marks-voided", "office": given.about.office, "service": given.about.service, "on": given.on, "marks": given.marks,
+        }),
         _ => return None,
     })
 }

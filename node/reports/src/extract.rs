@@ -133,7 +133,7 @@ impl Extractor {
             Kind::Directory => self.note_offices(entry),
             Kind::Case => self.case(entry, history, facts)?,
             Kind::Queue => self.queue(entry, facts),
-            Kind::Mark => ratings(entry, facts),
+            Kind::Mark => self.ratings(entry, facts),
             Kind::Complaint => self.complaint(entry, history, facts)?,
             _ => {}
         }
@@ -598,21 +598,32 @@ impl CaseHistory {
     }
 }
 
-/// Extracts the facts of a rating. They contain neither the case id nor anything that could be traced to the
-/// case.
-fn ratings(entry: Entry<'_>, facts: &mut Vec<Fact>) {
-    for event in entry.events {
-        let AnyEvent::Mark(rating::Event::Given(given)) = event else { continue };
-        let rated = rating::CRITERIA.into_iter().zip(given.marks).filter(|(_, score)| *score != 0);
-        facts.extend(rated.map(|(criterion, score)| Fact {
-            index: entry.index,
-            at_ms: entry.time_ms,
-            service: given.about.service.clone(),
-            detail: criterion.to_owned(),
-            value: Some(score.into()),
-            good: score >= 4,
-            ..Fact::new(FactKind::Rating, given.on, &given.about.office)
-        }));
+impl Extractor {
+    /// Extracts the facts of a rating. They contain neither the case id nor anything that could be traced to the
+    /// case.
+    fn ratings(&self, entry: Entry<'_>, facts: &mut Vec<Fact>) {
+        for event in entry.events {
+            let (given, retracts) = match event {
+                AnyEvent::Mark(rating::Event::Given(given)) => (given, false),
+                AnyEvent::Mark(rating::Event::Voided(given)) => (given, true),
+                _ => continue,
+            };
+            let office = &given.about.office;
+            let late =
+                retracts && self.localize(entry, office).fact_on(FactKind::Rating, given.on, office).late;
+            let rated = rating::CRITERIA.into_iter().zip(given.marks).filter(|(_, score)| *score != 0);
+            facts.extend(rated.map(|(criterion, score)| Fact {
+                index: entry.index,
+                at_ms: entry.time_ms,
+                service: given.about.service.clone(),
+                detail: criterion.to_owned(),
+                value: Some(score.into()),
+                good: score >= 4,
+                retracts,
+                late,
+                ..Fact::new(FactKind::Rating, given.on, office)
+            }));
+        }
     }
 }
 

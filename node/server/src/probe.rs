@@ -56,7 +56,8 @@ fn pending(backend: &Backend, reader: &StateReader) -> Result<Vec<String>, Stora
     }
     for entity in snapshot.entities_in(Table::CaseForAutomation, None, 1_000)? {
         let case = backend.query.case(&entity.id)?;
-        let task = case.filter(|case| case.value.task(&backend.query.world().catalogue).is_some());
+        let world = backend.query.world();
+        let task = case.filter(|case| case.value.task(world.at(backend.query.applied().1)).is_some());
         found.extend(task.map(|_| format!("an automatic step of {entity}")));
     }
     found.extend(snapshot.next_redaction(0)?.map(|_| "a redaction".to_owned()));

@@ -39,6 +39,8 @@ const EDITIONS_LEVEL: u32 = 9;
 pub const LEDGERS_LEVEL: u32 = 11;
 /// The feature level that adds disputes about payments.
 pub const CLAIMS_LEVEL: u32 = 12;
+/// The feature level at which a decision names its files, and a head waives a request.
+pub const DELIVERIES_LEVEL: u32 = 12;
 
 /// The context of any browser request, signed in or not: its cookies, language, address and path.
 #[derive(Clone)]

@@ -151,6 +151,21 @@ async fn a_list_is_read_in_any_order_and_a_second_import_changes_nothing() {
 }
 
 #[tokio::test]
+async fn a_row_that_was_not_understood_becomes_no_service() {
+    let memory = Memory::default();
+    let rows = [
+        "Услуга;Орган;Срок;Пошлина;Заявители",
+        "Справка;Архив;15;200;все, кроме ЮЛ",
+        "Выписка; копия;Архив;15;200;ФЛ",
+        "Копия; дубликат;Архив;15;;",
+        "Пропуск;Архив;15;200;по списку",
+    ];
+    let report = memory.list(&rows.join("\n")).await;
+    assert_eq!((report.created.len(), report.authorities, report.is_complete()), (1, 1, false));
+    assert!(memory.named("Справка").receivers().all(|kind| kind != v1::ReceiverKind::LegalEntity));
+}
+
+#[tokio::test]
 async fn life_situations_are_read_by_name_or_code() {
     let memory = Memory::default();
     let csv = "Код;Услуга;Жизненные ситуации\na;Справка;семья и дети, money\nb;Выписка;Отпуск\n";

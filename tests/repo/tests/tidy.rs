@@ -355,3 +355,32 @@ fn programs_have_no_tests_of_their_own() {
         }
     }
 }
+
+/// A check that has failed must not pass as "no". Each place in a case that drops an error says why that is right.
+#[test]
+fn a_case_drops_no_error_without_a_reason() {
+    const DROPS: [&str; 5] = [".ok()", ".is_ok", ".is_err", "let Ok(", "Err(_)"];
+    // These errors carry no refusal.
+    const CONVERSIONS: [&str; 3] = ["try_from(", ".parse()", "binary_search"];
+    /// A reason covers this many lines after it.
+    const REACH: usize = 3;
+    let mut unexplained = Vec::new();
+    for path in
+        sources().into_iter().filter(|path| path.starts_with(root().join("actors/domain/src/work/case")))
+    {
+        let text = fs::read_to_string(&path).expect("a source");
+        let lines = Vec::from_iter(text.lines().take_while(|line| *line != "#[cfg(test)]"));
+        for (at, line) in lines.iter().enumerate() {
+            let has = |words: &[&str]| words.iter().any(|word| line.contains(word));
+            let is_explained =
+                lines[at.saturating_sub(REACH)..at].iter().any(|line| line.contains("// Ignored: "));
+            if has(&DROPS) && !has(&CONVERSIONS) && !is_explained {
+                unexplained.push(format!("{}:{}", path.display(), at + 1));
+            }
+        }
+    }
+    assert!(
+        unexplained.is_empty(),
+        "pass the error on, return `Checked`, or write `// Ignored: why`: {unexplained:#?}"
+    );
+}

@@ -53,6 +53,11 @@ pub const DRAFT_DELAYS: u32 = 12;
 /// The level that adds the standing of a payment, and at which a node does in other cases what an outside system's step implies.
 pub const CLAIMS: u32 = 12;
 
+/// The level at which a decision names its files, a delivery ends a case, and a head waives a request.
+pub const DELIVERIES: u32 = 12;
+/// The level at which a rating ends with its annulled case, and a complaint outlives its case with its person's keys.
+pub const AFTER_CASES: u32 = 12;
+
 /// Returns true if a cluster at `level` may use a feature that requires `needed`.
 pub const fn allows(level: u32, needed: u32) -> bool {
     needed <= BASE || needed <= level

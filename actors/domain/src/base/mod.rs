@@ -1,5 +1,6 @@
 //! Ids, time, levels, refusals and the checks of typed text.
 
+pub mod checked;
 pub mod digest;
 pub mod ids;
 pub mod kind;

@@ -12,7 +12,7 @@
 //! - An event changes only the rows of the root and of the touched parts.
 
 use crate::{
-    catalogue::Catalogue,
+    catalogue::{Catalogue, Dated},
     directory::Directory,
     level,
     message::Message,
@@ -66,7 +66,11 @@ pub struct Fence {
     pub term: u64,
 }
 
-impl Context<'_> {
+impl<'a> Context<'a> {
+    pub const fn dated(&self) -> Dated<'a> {
+        Dated { catalogue: self.catalogue, directory: self.directory, now_ms: self.now_ms }
+    }
+
     /// Refuses if the cluster's feature level is below `needed`.
     pub fn require_level(&self, needed: u32) -> Result<(), Refusal> {
         if level::allows(self.level, needed) { Ok(()) } else { Err(level::too_low(self.level, needed)) }

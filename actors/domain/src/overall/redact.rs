@@ -131,7 +131,7 @@ fn feed_event(event: &feed::Event) -> feed::Event {
 fn rating_event(event: &rating::Event) -> rating::Event {
     let mut event = event.clone();
     match &mut event {
-        rating::Event::Given(given) => given.phone.clear(),
+        rating::Event::Given(given) | rating::Event::Voided(given) => given.phone.clear(),
         rating::Event::Passed(passed) => {
             for parcel in &mut passed.parcels {
                 if parcel.sort == rating::ParcelKind::Survey {

@@ -122,7 +122,7 @@ fn every_shipped_service_gives_the_right_fee_documents_and_collector() {
                 .open(&Command::from(Opening { answers, ..Opening::new("tikhaya", &service.code, parties) }));
             opened.unwrap_or_else(|refusal| panic!("{} {one:?}: {refusal:?}", service.code));
 
-            let (case, catalogue) = (&world.cases[&id].state, &world.catalogue);
+            let (case, catalogue) = (&world.cases[&id].state, world.dated());
             let needs = case.requirements(service);
             let found = (
                 case.fee(catalogue).map(|fee| fee.kopecks),

@@ -30,7 +30,7 @@ fn at_level_10() -> World {
     world
 }
 
-fn load(world: &mut World, agreement: Option<Agreement>) {
+pub fn load(world: &mut World, agreement: Option<Agreement>) {
     try_load(world, agreement).unwrap();
 }
 

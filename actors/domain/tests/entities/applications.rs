@@ -81,7 +81,7 @@ fn a_case_stays_on_the_edition_it_was_accepted_under() {
             (Route::ResultOnly, "2026-04-01".parse().ok());
     });
     step(&mut world, &draft, Step::Accept);
-    let edition = |world: &World, id| case(world, id).service(&world.catalogue).unwrap().details.edition;
+    let edition = |world: &World, id| case(world, id).service(world.dated()).unwrap().details.edition;
     assert_eq!([edition(&world, &accepted), edition(&world, &draft)], [1, 2]);
     assert_eq!([&accepted, &draft].map(|id| case(&world, id).route()), [Route::Authority, Route::Centre]);
     assert_eq!(case(&world, &draft).transfer_due(), None, "the centre passes nothing on");
@@ -337,7 +337,7 @@ fn the_fee_follows_the_payer_and_the_exemption() {
     assert_eq!(refused(world.case(&free, &pay("", "1", 1))), "FEE_NONE");
     publish(&mut world, "", |service| service.details.fee = Some(fee()));
     let state =
-        |world: &World, id: &str| case(world, id).fee(&world.catalogue).map(|fee| (fee.kopecks, fee.status));
+        |world: &World, id: &str| case(world, id).fee(world.dated()).map(|fee| (fee.kopecks, fee.status));
     let (id, entity) = (open(&mut world), open_for(&mut world, [company()]).0);
     assert_eq!(state(&world, &entity), Some((2_200_000, FeeStatus::Due)));
     for (command, reason) in [
@@ -392,7 +392,7 @@ fn below_level_nine_nothing_new_is_written_and_older_cases_go_on_as_before() {
     });
     world.advance_to(world.now_ms + DAY_MS);
     let older = case(&world, &id);
-    assert_eq!((older.edition(), older.route(), older.fee(&world.catalogue)), (None, Route::Authority, None));
+    assert_eq!((older.edition(), older.route(), older.fee(world.dated())), (None, Route::Authority, None));
     let sent = advance(&mut world, &id, Step::SendToAuthority { register_number: String::new() });
     assert_eq!(warnings(sent), NONE);
 }

@@ -142,7 +142,7 @@ fn a_connector_takes_the_granted_steps_in_the_cases_that_asked_its_channel() {
     let (asking, other) = asking_and_other(&mut world);
     let default = Grant::default_of(Grantee::Connector);
     let reach = |id: &str, served: &str| {
-        world.cases[id].state.reach(default, "one", &world.catalogue, &|channel| channel == served)
+        world.cases[id].state.reach(default, "one", world.dated(), &|channel| channel == served)
     };
     assert_eq!(reach(&asking, "egrn"), Reach::Exchange);
     assert_eq!((reach(&asking, "sms"), reach(&other, "egrn")), (Reach::None, Reach::None));

@@ -94,7 +94,7 @@ fn a_case_keeps_its_state_and_dates_and_goes_on_from_there() {
 fn the_paper_of_an_imported_case_is_not_called_incomplete() {
     let world = world_after(old(State::Accepted));
     let case = &world.cases[ID].state;
-    let gaps = |medium| case.set(case.service(&world.catalogue).unwrap(), medium).gaps.len();
+    let gaps = |medium| case.set(case.service(world.dated()).unwrap(), medium).gaps.len();
     assert_eq!(gaps(Medium::Paper), 0);
     assert_ne!(gaps(Medium::Channel), 0, "a channel delivers only files");
 }

@@ -185,7 +185,7 @@ fn proposed_requests_depend_on_service_applicant_and_documents() {
     // A kind without applicant data is offered once, a company is offered no ESIA account, and system-only
     // kinds are not offered.
     assert_eq!([of("gmp.charges-by-uin"), of("esia.register"), of("epgu.status")], [1, 1, 0]);
-    assert!(fill::not_offered(scene.case(), &scene.world.catalogue, &offers).is_empty());
+    assert!(fill::not_offered(scene.case(), scene.world.dated(), &offers).is_empty());
     scene.bring("fee");
     assert_eq!(scene.needed(), [("fns.egrul", 1)]);
 
@@ -193,7 +193,7 @@ fn proposed_requests_depend_on_service_applicant_and_documents() {
 
     let mut bare = Scene::of("paper", [person()]);
     bare.install(&module("gmp", "")).unwrap();
-    let by_hand = fill::not_offered(bare.case(), &bare.world.catalogue, &bare.filling().offers());
+    let by_hand = fill::not_offered(bare.case(), bare.world.dated(), &bare.filling().offers());
     assert_eq!(by_hand.iter().map(|paper| paper.code.as_str()).collect::<Vec<_>>(), ["fee"]);
 }
 
@@ -435,25 +435,88 @@ fn a_request_is_prefilled_from_the_answers() {
     assert_eq!(scene.sent("flats.facts", &[]), json!({ "flat": "17" }));
 }
 
-#[test]
-fn an_answer_satisfies_a_rule_only_while_it_is_about_a_party() {
-    use super::services::{correct, numbered, publish};
-    const KIND: &str = "mvd.passport-validity";
+const KIND: &str = "mvd.passport-validity";
+
+/// Returns a draft of a service whose rule requires a request of this kind.
+fn requiring(kind: &str, level: u32) -> Scene {
     let mut scene = Scene::of("paper", [person()]);
-    scene.world.level = level::LEDGERS;
-    publish(&mut scene.world, "", |service| {
+    scene.world.level = level;
+    super::services::publish(&mut scene.world, "", |service| {
         let rule = okno_application::rules::Rule {
             code: "always".into(),
             name: "Всегда".into(),
             name_en: "Always".into(),
-            requests: vec![KIND.into()],
+            requests: vec![kind.into()],
             ..Default::default()
         };
         service.details.rules = vec![rule];
     });
     scene.world.origin = origin("operator", "anna", "");
     scene.id = scene.world.open(&Opening::new("tikhaya", "paper", [person()]).into()).0;
-    let awaited = |scene: &Scene| scene.case().awaited_requests(&scene.world.catalogue);
+    scene
+}
+
+fn send() -> Command {
+    Command::Advance { step: Step::SendToAuthority { register_number: String::new() } }
+}
+
+/// Returns an accepted case whose required request its authority's agreement does not allow.
+fn barred() -> Scene {
+    let mut scene = requiring(KIND, level::CLAIMS);
+    scene.give(&Command::Advance { step: Step::Accept }).unwrap();
+    let mut agreement =
+        catalogue::agreement::Agreement { kinds: vec!["mvd.pasport".into()], ..Default::default() };
+    agreement.contract.number = "7".into();
+    super::agreements::load(&mut scene.world, Some(agreement));
+    assert_eq!(scene.give(&send()).unwrap_err().reason, "ASK_UNSATISFIED");
+    scene
+}
+
+#[test]
+fn a_required_request_that_cannot_be_sent_is_answered_by_letter() {
+    let mut scene = barred();
+    let title = scene.world.catalogue.data_kind(KIND).unwrap().1.title.ru.clone();
+    for (request, subject, passes) in [(1, "О другом".to_owned(), false), (2, title, true)] {
+        let asked = Step::RequestInteragency { authority: "МВД".into(), subject };
+        for step in [asked, Step::InteragencyAnswered { request, answer: "Действителен".into() }]
+        {
+            scene.give(&Command::Advance { step }).unwrap();
+        }
+        assert_eq!(scene.give(&send()).is_ok(), passes);
+    }
+}
+
+#[test]
+fn only_a_head_waives_a_request_and_only_one_that_cannot_be_sent() {
+    let waive = okno_domain::case::ledger::Command::WaiveRequest {
+        kind: KIND.into(),
+        reason: "Нет соглашения".into(),
+    }
+    .into();
+    let mut scene = barred();
+    assert!(scene.give(&waive).is_err(), "an officer");
+    scene.world.origin = origin("operator", "head", "");
+    scene.give(&waive).unwrap();
+    scene.give(&send()).unwrap();
+
+    let mut scene = requiring(KIND, level::CLAIMS);
+    scene.give(&Command::Advance { step: Step::Accept }).unwrap();
+    scene.world.origin = origin("operator", "head", "");
+    assert_eq!(scene.give(&waive).unwrap_err().reason, "ASK_UNKNOWN");
+}
+
+#[test]
+fn a_required_request_without_a_module_is_passed_with_a_warning() {
+    let mut scene = requiring("nobody.knows", level::CLAIMS);
+    scene.give(&Command::Advance { step: Step::Accept }).unwrap();
+    assert_eq!(super::services::warnings(scene.give(&send())), ["REQUEST_UNCHECKED nobody.knows"]);
+}
+
+#[test]
+fn an_answer_satisfies_a_rule_only_while_it_is_about_a_party() {
+    use super::services::{correct, numbered};
+    let mut scene = requiring(KIND, level::LEDGERS);
+    let awaited = |scene: &Scene| scene.case().awaited_requests(scene.world.dated());
     scene.ask(&[(KIND, &[])], SendOrder::Parallel).unwrap();
     assert_eq!(awaited(&scene), [KIND]);
 

@@ -197,7 +197,7 @@ fn an_offline_reception_keeps_its_edition_and_answers_and_its_fee_is_unchecked()
     assert_eq!(apart.conflicts(), []);
     let synced = case(&apart.cluster, &id);
     assert_eq!((stored(&apart.cluster, &id), synced.route()), (r#"{"flat":"7"}"#, Route::Authority));
-    assert_eq!(synced.fee(&apart.cluster.catalogue).unwrap().status, FeeStatus::Unchecked);
+    assert_eq!(synced.fee(apart.cluster.dated()).unwrap().status, FeeStatus::Unchecked);
 }
 
 /// An office server of release 98415a4 sends these digests, so they must never change.

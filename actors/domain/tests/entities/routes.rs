@@ -2,7 +2,7 @@
 
 use crate::entities::{
     laws::person,
-    replay_cases::{ADMIN, AUTHORITY, case, document, open, result, send, step},
+    replay_cases::{ADMIN, AUTHORITY, PORTAL, case, document, file, open, result, scan, send, step},
     services::{
         advance, ground, on_the_spot, publish, refused, register_result, returned, warnings, world_on,
         world_with,
@@ -72,6 +72,36 @@ fn an_authority_issues_its_own_result() {
     assert_eq!(advance(&mut world, &id, make_ready()).unwrap_err().details["possible"], "issue");
     step(&mut world, &id, issue());
     assert_eq!(world.timers(), []);
+}
+
+/// Returns a portal's order that is ready. It has a file as its result, and with `is_on_paper` also a copy on paper.
+fn ready_order(is_on_paper: bool) -> (World, String) {
+    let mut world = world_on(Route::Authority);
+    world.level = okno_domain::level::DELIVERIES;
+    let id = world.by(PORTAL, open);
+    if is_on_paper {
+        world.case(&id, &document("1")).unwrap();
+    }
+    send(&mut world, &id);
+    let (kind, (reference, note, handling)) = ("result".into(), Default::default());
+    let form = okno_domain::case::DocumentForm::Copy;
+    world.case(&id, &Command::AddDocument { kind, form, sheets: 1, reference, note, handling }).unwrap();
+    let file = file(&mut world, 1, okno_domain::file::Media::Pdf);
+    world.case(&id, &scan(1 + u32::from(is_on_paper), &file)).unwrap();
+    step(&mut world, &id, result());
+    step(&mut world, &id, make_ready());
+    (world, id)
+}
+
+#[test]
+fn an_order_without_papers_ends_by_itself() {
+    for (is_on_paper, expected) in [(false, State::Archived), (true, State::ReadyForIssue)] {
+        let (mut world, id) = ready_order(is_on_paper);
+        world.advance_to(world.now_ms + DAY_MS);
+        assert_eq!(case(&world, &id).state(), State::ReadyForIssue);
+        world.advance_to(world.now_ms + 120 * DAY_MS);
+        assert_eq!(case(&world, &id).state(), expected);
+    }
 }
 
 #[test]
@@ -221,7 +251,7 @@ fn a_refusal_names_its_grounds_and_the_missing_documents() {
     });
     let codes = |codes: &[&str]| Vec::from_iter(codes.iter().map(|code| (*code).to_owned()));
     let recorded = |world: &World, id: &str| {
-        let grounds = case(world, id).grounds(&world.catalogue);
+        let grounds = case(world, id).grounds(world.dated());
         (
             Vec::from_iter(grounds.iter().map(|ground| ground.code.clone())),
             case(world, id).steps().last().unwrap().step.clone(),

@@ -148,7 +148,7 @@ fn an_authority_works_on_a_set_only_while_it_has_it() {
         let mut other = world.directory.state.person("inspector").unwrap().clone();
         (other.position.authority, other.position.department) = (authority.into(), department.into());
         assert_eq!(
-            world.cases[&id].state.is_with(&other, &world.catalogue),
+            world.cases[&id].state.is_with(&other, world.dated()),
             reaches,
             "{authority} {department}"
         );

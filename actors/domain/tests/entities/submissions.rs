@@ -75,23 +75,20 @@ fn a_submission_is_stored_whole_or_not_at_all_and_repeating_it_changes_nothing()
     first.documents[1].files = vec![file(&mut world, 1, Media::Png)];
     assert_eq!(submit(&mut world, &first), Ok(vec![1, 2]));
     let before = case(&world, ID).clone();
-    assert_eq!(
-        (before.scan(2).unwrap().files.len(), before.balance(&world.catalogue).refundable),
-        (1, 50_000)
-    );
+    assert_eq!((before.scan(2).unwrap().files.len(), before.balance(world.dated()).refundable), (1, 50_000));
     assert_eq!(submit(&mut world, &first), Ok(vec![1, 2]));
     assert_eq!(case(&world, ID), &before);
 
     let second = submission(&world, r#"{"area":"5"}"#, &["c", "b"], None);
     assert_eq!(submit(&mut world, &second), Ok(vec![3, 2]));
     assert_eq!((references(&world), stored(&world, ID)), (vec!["b", "c"], r#"{"area":"5"}"#));
-    assert_eq!(case(&world, ID).fee(&world.catalogue).unwrap().status, FeeStatus::Unchecked);
+    assert_eq!(case(&world, ID).fee(world.dated()).unwrap().status, FeeStatus::Unchecked);
 
     step(&mut world, ID, Step::Accept);
     assert_eq!(submit(&mut world, &second), Ok(vec![3, 2]));
     assert_eq!(submit(&mut world, &first).unwrap_err(), "CASE_STEP_IMPOSSIBLE");
     step(&mut world, ID, Step::Withdraw { reason: String::new() });
-    assert_eq!(case(&world, ID).balance(&world.catalogue).refundable, 250_000);
+    assert_eq!(case(&world, ID).balance(world.dated()).refundable, 250_000);
 }
 
 #[test]
@@ -182,7 +179,7 @@ fn an_exemption_stays_with_the_role_that_pays() {
                 },
             )
             .unwrap();
-        (case(&world, &id).fee(&world.catalogue).unwrap().kopecks, case(&world, &id).parties()[0].id)
+        (case(&world, &id).fee(world.dated()).unwrap().kopecks, case(&world, &id).parties()[0].id)
     };
     let (kopecks, seller) = replace(3, 2, [0, 3]);
     assert_eq!((kopecks, replace(3, 4, [seller, 0]).0), (0, 200_000));

@@ -334,7 +334,7 @@ fn the_catalogue_says_what_a_set_must_hold() {
     desk.print(ONE).unwrap();
     desk.hand_over(ONE).unwrap();
     assert_eq!(
-        [&case, &completed].map(|id| desk.case(id).incomplete_reason(&desk.world.catalogue)),
+        [&case, &completed].map(|id| desk.case(id).incomplete_reason(desk.world.dated())),
         ["заявление донесут", ""]
     );
 

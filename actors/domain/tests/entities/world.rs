@@ -161,6 +161,10 @@ impl World {
         world
     }
 
+    pub fn dated(&self) -> catalogue::Dated<'_> {
+        catalogue::Dated { catalogue: &self.catalogue, directory: &self.directory.state, now_ms: self.now_ms }
+    }
+
     pub fn put_office(&mut self, code: &str, categories: &[&str]) {
         let office = directory::Office {
             code: code.into(),

@@ -8,9 +8,12 @@ use crate::Snapshot;
 use okno_domain::{
     case::Case,
     catalogue::Catalogue,
-    complaint::Complaint,
+    complaint::{self, Complaint},
     entity::{EntityRef, Kind},
     entry::entry_id,
+    level,
+    privacy::{Party, mentions},
+    registry::AnyCommand,
 };
 use okno_storage::error::StorageError;
 
@@ -49,6 +52,28 @@ impl Personal<'_> {
     pub fn complaints_about(self, case: &Case) -> Result<Option<Vec<Record>>, StorageError> {
         let number = case.head().public_number().map(|number| number.to_string());
         self.complaints(number.into_iter().chain([case.id().to_owned()]).collect(), |one| is_about(one, case))
+    }
+
+    /// Returns the commands that give the complaints about a case their people's keys, or `None` if the time ran out. Only the case
+    /// leads from a person's number to them, so they are sent before it is erased.
+    pub fn keys_for_complaints(
+        self,
+        case: &Case,
+    ) -> Result<Option<Vec<(EntityRef, AnyCommand)>>, StorageError> {
+        if !level::allows(self.level, level::AFTER_CASES) {
+            return Ok(Some(Vec::new()));
+        }
+        let people = case.people();
+        let command = |record: Record| {
+            let Content::Complaint(complaint) = &record.content else { return None };
+            let text = complainant(complaint);
+            let named =
+                people.iter().filter(|person| person.is_named_in(text) && !person.is_ruled_out_by(text));
+            let keys = mentions::hashes(named.flat_map(Party::identifiers));
+            let is_new = !keys.is_subset(&complaint.head().keys);
+            is_new.then_some((record.entity, AnyCommand::Complaint(complaint::Command::Identify(keys))))
+        };
+        Ok(self.complaints_about(case)?.map(|found| found.into_iter().filter_map(command).collect()))
     }
 
     /// Returns what erasing `record` affects, or `None` if the time ran out.

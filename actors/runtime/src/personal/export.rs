@@ -51,6 +51,7 @@ fn written(day: Date) -> String {
 /// Collects the facts of one record.
 struct Writer<'a> {
     world: &'a World,
+    dated: okno_domain::catalogue::Dated<'a>,
     screen: Screen<'a>,
     record: ExportedRecord,
 }
@@ -106,7 +107,7 @@ impl Writer<'_> {
     /// Adds the sums that the person has paid and applied to get back. Those of others are withheld.
     fn sums(&mut self, case: &Case, is_payer: impl Fn(Audience) -> bool) {
         let roubles = |kopecks: u64| format!("{},{:02} руб.", kopecks / 100, kopecks % 100);
-        let (payments, applied) = (case.payments(), case.balance(&self.world.catalogue).applied);
+        let (payments, applied) = (case.payments(), case.balance(self.dated).applied);
         let is_own = |payment| is_payer(case.audience_of(payment));
         let paid = payments.iter().map(|one| ("fee.paid", "Уплачено", one.share, is_own(one)));
         let refund = (applied > 0)
@@ -126,9 +127,8 @@ impl Writer<'_> {
         // Below feature level 10, only the journal names the former members.
         let is_sole = |members: &[Party]| members.iter().filter(|one| !one.representative).count() <= 1;
         let alone = party.is_applicant() && is_sole(&case.members()) && is_sole(trace.members());
-        let (head, world) = (case.head(), self.world);
-        let authority =
-            case.service(&world.catalogue).and_then(|own| world.catalogue.authority(&own.authority));
+        let (head, world, dated) = (case.head(), self.world, self.dated);
+        let authority = case.service(dated).and_then(|own| world.catalogue.authority(&own.authority));
         self.section("case", "Дело");
         self.fact("service", "Услуга", &scope_name(&world.catalogue, false, &head.service));
         self.fact(
@@ -165,9 +165,8 @@ impl Writer<'_> {
         self.fields(&trace.former_fields(case, party));
         self.section("documents", "Документы");
         for document in case.documents() {
-            let name = case.document_name(document, &world.catalogue);
-            let listed =
-                case.service(&world.catalogue).is_some_and(|own| own.document(&document.kind).is_some());
+            let name = case.document_name(document, dated);
+            let listed = case.service(dated).is_some_and(|own| own.document(&document.kind).is_some());
             let key = format!("documents.{}", document.number);
             if listed {
                 self.fact(&key, "Документ", &name)
@@ -200,11 +199,9 @@ impl Writer<'_> {
             self.fact(&format!("steps.{}", own.number), &self.day(own.stamp.at_ms), "Выдан ваш экземпляр");
         }
         self.section("texts", "Записи в деле");
-        let fee = case.service(&world.catalogue).and_then(|service| service.details.fee.as_ref());
+        let fee = case.service(dated).and_then(|service| service.details.fee.as_ref());
         let is_payer = |audience| match audience {
-            Audience::Payer => {
-                party.is_applicant() && usize::from(party.position) == case.payer(&world.catalogue)
-            }
+            Audience::Payer => party.is_applicant() && usize::from(party.position) == case.payer(dated),
             Audience::Party(id) => id == party.id,
             Audience::SoleApplicant | Audience::Staff => false,
         };
@@ -351,7 +348,12 @@ impl Personal<'_> {
         others.retain(|other| other.name() != own.name());
         let exported =
             ExportedRecord { kind: record.entity.kind.name(), title: record.title(), ..Default::default() };
-        let mut writer = Writer { world: self.world, screen: Screen::new(own, &others), record: exported };
+        let mut writer = Writer {
+            world: self.world,
+            dated: self.world.at(self.snapshot.time_ms),
+            screen: Screen::new(own, &others),
+            record: exported,
+        };
         match &record.content {
             // The rest of the case is other people's.
             Content::Case(case) if party.is_former() => {

@@ -132,17 +132,21 @@ impl Search<'_> {
     /// Adds the complaints whose complainant has one of these numbers or names. One with their number or about their own case is theirs for sure.
     fn complaints(&mut self, numbers: &[String], names: &[Party]) -> Result<(), StorageError> {
         let names = Vec::from_iter(numbers.iter().cloned().map(numbered).chain(names.iter().cloned()));
+        let keys = mentions::hashes(numbers.iter().cloned());
+        let has_key = |one: &Complaint| !one.head().keys.is_disjoint(&keys);
         let is_named = |one: &Complaint| {
-            names.iter().any(|person| {
-                person.is_named_in(complainant(one)) || person.is_identified_by(&[complainant(one)])
-            })
+            has_key(one)
+                || names.iter().any(|person| {
+                    person.is_named_in(complainant(one)) || person.is_identified_by(&[complainant(one)])
+                })
         };
         let found = self.data.complaints(names.iter().flat_map(mentions::terms_of).collect(), is_named)?;
         self.partial |= found.is_none();
         for record in found.into_iter().flatten() {
             let Content::Complaint(complaint) = &record.content else { continue };
             let text = complainant(complaint);
-            let sure = names.iter().any(|person| person.is_identified_by(&[text]))
+            let sure = has_key(complaint)
+                || names.iter().any(|person| person.is_identified_by(&[text]))
                 || self.own_cases().any(|(case, known)| {
                     !known.doubtful && is_about(complaint, case) && !known.party.is_ruled_out_by(text)
                 });

@@ -6,7 +6,7 @@ use crate::{
 };
 use okno_domain::{
     case::{Case, State},
-    catalogue::Catalogue,
+    catalogue::Dated,
     directory::Person,
     entity::{EntityRef, Kind},
     rows::{Table, case_by_state_prefix},
@@ -24,7 +24,7 @@ impl Snapshot {
     pub fn indexed_sets(
         &self,
         person: &Person,
-        catalogue: &Catalogue,
+        catalogue: Dated<'_>,
         after: Option<&ListCursor>,
         limit: usize,
     ) -> Result<(Vec<Case>, Option<ListCursor>), StorageError> {
@@ -64,7 +64,7 @@ impl Snapshot {
     pub fn authority_sets(
         &self,
         person: &Person,
-        catalogue: &Catalogue,
+        catalogue: Dated<'_>,
         after: Option<&ListCursor>,
         limit: usize,
     ) -> Result<(Vec<Case>, Option<ListCursor>), StorageError> {

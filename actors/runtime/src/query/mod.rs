@@ -16,6 +16,7 @@ mod mentions;
 pub(crate) mod names;
 pub mod old_numbers;
 pub(crate) mod outdated;
+mod owned;
 pub mod privacy;
 pub(crate) mod ratings;
 mod recent;

@@ -106,7 +106,11 @@ impl Snapshot {
                 || !case.is_listed()
                 || case.missing_work_rows(level).or(case.missing_search_rows(level)).is_some()
         };
-        if self.case_for_lists(this)?.is_some_and(is_outdated) {
+        let listed = self.case_for_lists(this)?;
+        let whole =
+            if listed.as_ref().is_some_and(Case::has_result) { self.entity::<Case>(&this.id)? } else { None };
+        let lacks_list = |case: Case| case.lacks_delivery_list(world.at(case.head().changed_ms), level);
+        if listed.is_some_and(is_outdated) || whole.map(|read| read.value).is_some_and(lacks_list) {
             return Ok(Some(Command::BringUpToDate));
         }
         if level < okno_domain::level::PARTIES {

@@ -6,10 +6,13 @@ use okno_domain::{
         ledger::{
             Entry, Ledger,
             claims::{Claim, Standing},
+            results::Decided,
         },
     },
-    draft,
+    complaint, draft,
     entity::{Kind, Principal},
+    message::Message,
+    rating,
 };
 use okno_runtime::codec::{self, RecordKind};
 use okno_storage::commit::Record;
@@ -27,14 +30,49 @@ pub fn records() -> Vec<Record> {
             payer: 2,
             reporter: Some(Principal { kind: "portal".into(), id: "site".into() }),
         });
-    let entries =
-        [Entry::Claims(claims.to_vec()), Entry::Judged(claims[3].clone()), Entry::AnswersOutdated(9)];
-    let ledger = Ledger { claims: claims.to_vec(), outdated_answers: 9, ..Ledger::default() };
+    let decided = Decided { step: 3, documents: vec![2, 4] };
+    let entries = [
+        Entry::Claims(claims.to_vec()),
+        Entry::Judged(claims[3].clone()),
+        Entry::AnswersOutdated(9),
+        Entry::Decided(decided.clone()),
+        Entry::Waived { kind: "inn.by-document".into(), reason: "Нет соглашения".into() },
+    ];
+    let ledger = Ledger {
+        claims: claims.to_vec(),
+        outdated_answers: 9,
+        decided: Some(decided),
+        waived: vec!["inn.by-document".into()],
+        ..Ledger::default()
+    };
+    let keys = std::collections::BTreeSet::from([std::array::from_fn(|_| 7)]);
+    let given = Box::new(rating::Given {
+        about: rating::RatedCase {
+            office: "tikhaya".into(),
+            service: "paper".into(),
+            officer: "anna".into(),
+            accepted_ms: 1,
+            issued_ms: None,
+        },
+        marks: [5, 4, 3, 2, 0],
+        phone: String::new(),
+        at_ms: 2,
+        on: jiff::civil::date(2026, 3, 2),
+        by: Principal { kind: "kiosk".into(), id: "hall".into() },
+    });
     let fee =
         CaseFee {
             kopecks: 400, exemption: String::new(), status: FeeStatus::Due, reference: "КВ-1".into()
         };
     let mut all = vec![
+        record(RecordKind::Message, &Message::Annulled),
+        record(RecordKind::Event(Kind::Mark), &rating::Event::Voided(given.clone())),
+        record(
+            RecordKind::Root(Kind::Mark),
+            &rating::Root { given: Some(given), parcels: Vec::new(), is_void: true },
+        ),
+        record(RecordKind::Event(Kind::Complaint), &complaint::Event::Identified(keys.clone())),
+        record(RecordKind::Root(Kind::Complaint), &complaint::Root { keys, ..Default::default() }),
         record(RecordKind::Root(Kind::Draft), &draft::Root { delay_ms: 5_881, ..Default::default() }),
         record(RecordKind::Event(Kind::Draft), &draft::Event::Delayed(5_881)),
         record(RecordKind::Part(Kind::Case), &case::Part::Ledger(ledger.into())),

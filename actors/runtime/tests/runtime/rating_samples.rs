@@ -63,7 +63,7 @@ pub fn all(level: u32) -> Vec<Record> {
         record(
             RecordKind::Root(Kind::Mark),
             level,
-            &Root { given: Some(given.clone()), parcels: parcels.clone() },
+            &Root { given: Some(given.clone()), parcels: parcels.clone(), is_void: false },
         ),
         record(RecordKind::Reply(Kind::Mark), level, &Reply::None),
     ];

@@ -39,8 +39,8 @@ kinds! {
     except { AcceptFor Recount Revoke Extend Annul } "They are the records of other commands.";
     amend: case::amend::Action { Revoke Extend CorrectDocument StrikeDocument CorrectResult Annul };
     work: case::work::Command { Assign Comment MarkRead };
-    authority: case::authority::AuthorityAction { Receive Return Result Refusal Resume WithFile Suspend };
-    ledger: case::ledger::Command { Pay CancelRefund Give Take Move Recall ReturnResult Step Judge Yield SettleDispute };
+    authority: case::authority::AuthorityAction { Receive Return Result Refusal Resume WithFile Suspend Issue };
+    ledger: case::ledger::Command { Pay CancelRefund Give Take Move Recall ReturnResult Step Judge Yield SettleDispute NameResult ConfirmDelivery WaiveRequest };
     automation: case::automation::Command { Accept Finish Stop };
     complex: case::complex::Command { Join StopWaiting };
     review: case::inbox::ReviewResult { PapersAsked Refused };
@@ -49,7 +49,8 @@ kinds! {
     transfer: transfer::Command { Open Add Remove KeepPrint HandOver AttachScan CheckOff Cancel };
     request: request::Command { Register Extend Close };
     entry: entry::Command { Add Correct Strike Erase Hold };
-    complaint: complaint::Command { Record End Erase Hold Correct Revoke Attach RemoveFile RecordSent };
+    complaint: complaint::Command { Record End Erase Hold Correct Revoke Attach RemoveFile RecordSent }
+    except { Identify } "The API sends it before an erasure, and `services/endings.rs` tests that.";
     queue: queue::Command { Book CancelBooking CheckIn ImportBooking Guest ReviewBookings EraseVisitor TakeBackBooking }
     except {
         TakeTicket CallNext Begin Finish CallNumber CallAgain PutOff Redirect Bind ReturnToQueue Leave OpenWindow CloseWindow

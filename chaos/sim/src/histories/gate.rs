@@ -100,7 +100,7 @@ impl World {
         let snapshot = self.cluster.snapshot();
         let case = snapshot.case(id).expect(IN_MEMORY);
         let claimants = snapshot.claimants(&case).expect(IN_MEMORY);
-        for (other, command) in case.plan_reclaims(&claimants, &self.cluster.world().catalogue) {
+        for (other, command) in case.plan_reclaims(&claimants, self.cluster.world().at(self.cluster.now_ms)) {
             let reply = self.cluster.call(&rehearsal::node(), &other, AnyCommand::Case(command));
             self.expect(reply.is_ok(), super::Invariant::Money, "a share cannot be claimed again", &reply);
             self.judge_alone(&other);
@@ -112,7 +112,7 @@ impl World {
         let snapshot = self.cluster.snapshot();
         let case = snapshot.case(id).expect(IN_MEMORY);
         let claimants = snapshot.claimants(&case).expect(IN_MEMORY);
-        for (id, command) in case.plan_verdicts(&claimants, &self.cluster.world().catalogue) {
+        for (id, command) in case.plan_verdicts(&claimants, self.cluster.world().at(self.cluster.now_ms)) {
             let command = AnyCommand::Case(command);
             self.note_generated(&command);
             let reply = self.cluster.call(&rehearsal::node(), &id, command);

@@ -191,7 +191,9 @@ impl World {
         self.check_erased();
         let world = self.cluster.world();
         for tracked in &self.cases {
-            if let Some(service) = tracked.seen.as_ref().and_then(|case| case.service(&world.catalogue)) {
+            if let Some(service) =
+                tracked.seen.as_ref().and_then(|case| case.service(world.at(self.cluster.now_ms)))
+            {
                 self.outcome.fields.note(&(service, world.catalogue.agreement(service)));
             }
             self.outcome.pairs.extend(Feature::pairs(&Vec::from_iter(tracked.features.iter().copied())));

@@ -30,7 +30,7 @@ impl Backend {
             return Ok(false);
         }
         let granted = grant.zip(self.reach(caller, case));
-        if granted.is_some_and(|(grant, reach)| case.grants_file(id, grant, reach, &world.catalogue)) {
+        if granted.is_some_and(|(grant, reach)| case.grants_file(id, grant, reach, self.dated(&world))) {
             return Ok(true);
         }
         let file = self.blocking_read(|| self.file_info(&id.0))?;

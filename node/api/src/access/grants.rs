@@ -51,7 +51,7 @@ impl Backend {
         let world = self.query.world();
         let grant = outside_rights(caller, &world.directory)?;
         let serves = |channel: &str| self.query.channel_names(channel, &caller.id);
-        Some(case.reach(grant, &caller.id, &world.catalogue, &serves))
+        Some(case.reach(grant, &caller.id, self.dated(&world), &serves))
     }
 
     /// Returns what the caller may see of the case with this id and of what belongs to it. `in_scope` decides if no

@@ -174,20 +174,23 @@ impl Connector {
     }
 }
 
+/// The code with which the adapter and providers confirm that they have a request.
+const RECEIVED: i64 = 0;
+
 /// Returns the effect of a provider's `RequestStatus`. `code` is `None` if it is not a number.
 fn status_effect(table: &[StatusCodes], kind: &str, code: Option<i64>) -> Effect {
     let unlisted = StatusCodes::default();
     let codes = table.iter().find(|codes| kind.starts_with(&codes.kinds)).unwrap_or(&unlisted);
     let is_in = |list: &[i64]| code.is_some_and(|code| list.contains(&code));
     // Every status in the Treasury's guides reports an error.
-    let progress = codes.progress.as_deref().or(kind.starts_with(GMP).then_some(&[0_i64][..]));
+    let progress = codes.progress.as_deref().or(kind.starts_with(GMP).then_some(&[][..]));
     if is_in(&codes.again) {
         Effect::Again
     } else if is_in(&codes.rejected) {
         Effect::Reject
     } else if is_in(&codes.operator) {
         Effect::Bury
-    } else if progress.is_none_or(is_in) {
+    } else if code == Some(RECEIVED) || progress.is_none_or(is_in) {
         Effect::Progress
     } else {
         Effect::Reject
@@ -247,6 +250,7 @@ mod tests {
             ("gmp.payments-by-uin", Some(31), Effect::Bury),
             ("egrn.extract", Some(7), Effect::Progress),
             ("egrn.extract", Some(8), Effect::Reject),
+            ("egrn.extract", Some(0), Effect::Progress),
             ("fns.egrul", Some(234), Effect::Progress),
         ] {
             assert_eq!(status_effect(&table, kind, code), expected, "{kind} {code:?}");

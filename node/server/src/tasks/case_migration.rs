@@ -60,7 +60,7 @@ struct Migration {
 
 const LEVEL: Migration = Migration {
     completion: |world, current| {
-        let level = [level::LEDGERS, level::PARTIES, level::SERVICES, level::NUMBERS]
+        let level = [level::DELIVERIES, level::LEDGERS, level::PARTIES, level::SERVICES, level::NUMBERS]
             .into_iter()
             .find(|level| current >= *level)?;
         let wanted = world.directory.version() > 0 && world.directory.cases_level() < level;

@@ -54,6 +54,10 @@ fn words(l: Language, action: AuthorityAction) -> (&'static str, &'static str) {
             l.t("Подтвердить получение", "Confirm the receipt"),
             l.t("Получение подтверждено", "The receipt is confirmed"),
         ),
+        AuthorityAction::Issue => (
+            l.t("Отметить выдачу заявителю", "Record the issue"),
+            l.t("Выдача отмечена", "The issue is recorded"),
+        ),
         AuthorityAction::Resume => {
             (l.t("Возобновить", "Resume"), l.t("Рассмотрение возобновлено", "The case is resumed"))
         }
@@ -74,7 +78,7 @@ async fn list(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Marku
     let l = signed.l;
     let mut found =
         v1::ListAuthoritySetsResponse { next_page_token: query.after.clone(), ..Default::default() };
-    let (mut sets, mut recalled) = (Vec::new(), Vec::new());
+    let (mut sets, mut recalled, mut to_issue) = (Vec::new(), Vec::new(), Vec::new());
     for _ in 0..CALLS_MAX {
         let (number, page_token) = (query.number.clone(), found.next_page_token);
         found = signed
@@ -82,6 +86,7 @@ async fn list(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Marku
             .await?;
         sets.append(&mut found.sets);
         recalled.append(&mut found.recalled);
+        to_issue.append(&mut found.to_issue);
         if found.next_page_token.is_empty() || sets.len() >= PAGE_SIZE as usize {
             break;
         }
@@ -97,7 +102,7 @@ async fn list(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Marku
             (field(Field { name: "number", label: l.t("Номер дела", "Case number"), value: &query.number, kind: "search", ..Field::default() }))
             button.second { (l.t("Найти", "Find")) }
         }
-        @if sets.is_empty() && found.next_page_token.is_empty() {
+        @if sets.is_empty() && to_issue.is_empty() && found.next_page_token.is_empty() {
             @if query.number.is_empty() { (empty_message(l.t("Комплектов в работе нет", "There are no sets to work on"))) }
             @else { (empty_message(l.t("Комплекта с таким номером у вас нет: проверьте номер", "You have no set with this number: check the number"))) }
         }
@@ -116,6 +121,7 @@ async fn list(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Marku
         }
         (table(l, "sent", l.t("Отправлены вам", "Sent to you"), &sent))
         (table(l, "received", l.t("Ждут решения", "Awaiting a decision"), &received))
+        (table(l, "to-issue", l.t("Выдайте решение заявителю", "Issue the decision to the applicant"), &Vec::from_iter(&to_issue)))
         @if !found.next_page_token.is_empty() {
             p { (l.t("Это не все комплекты. ", "These are not all the sets. ")) a href=(url_with("/authority", &[("after", &found.next_page_token)])) { (l.t("Показать следующие", "Show the next ones")) } }
         }
@@ -235,6 +241,7 @@ fn confirmation(l: Language, path: &str, action: AuthorityAction, grounds: &[v1:
                 (choice("ground", l.t("Основание", "Ground"), "", grounds.iter().map(|one| (one.code.as_str(), labels::text(l, one.name.as_ref())))))
                 (field(Field { name: "reason", label: l.t("Что нужно от заявителя", "What the applicant must do"), ..Field::default() }))
             }
+            @if action == AuthorityAction::Issue { (field(Field { name: "reason", label: l.t("Кто получил, если не сам заявитель", "The recipient, unless it is the applicant"), ..Field::default() })) }
             @if has_reason { (field(Field { name: "reason", label: l.t("Причина", "Reason"), required: true, focus: true, ..Field::default() })) }
         @if is_decision {
             (field(Field { name: "reference", label: l.t("Номер и дата решения", "Number and date of the decision"), focus: !has_reason, ..Field::default() }))
@@ -244,8 +251,9 @@ fn confirmation(l: Language, path: &str, action: AuthorityAction, grounds: &[v1:
         p {
             @if action == AuthorityAction::Receive { (l.t("Сверьте полученные документы со списком.", "Check the documents that arrived against the list.")) }
             @else if action == AuthorityAction::Suspend { (l.t("Это увидят МФЦ и заявитель.", "The centre and the applicant will see this.")) }
+                @else if action == AuthorityAction::Issue { (l.t("Дело будет завершено и уйдёт из вашего списка.", "The case will end, and leave your list.")) }
                 @else if action == AuthorityAction::Resume { (l.t("Срок снова пойдёт с сегодняшнего дня.", "The term runs again from today.")) }
-                @else { (l.t("Это прочтёт МФЦ, заявитель увидит новое состояние дела, а комплект уйдёт из вашего списка. Возврат бумаг МФЦ отметит, когда получит их.", "The centre will read this, the applicant will see the new state, and the set will leave your list. The centre checks the papers off when they arrive.")) }
+                @else { (l.t("Это прочтёт МФЦ, заявитель увидит новое состояние дела, а комплект уйдёт из ожидающих решения. Возврат бумаг МФЦ отметит, когда получит их.", "The centre will read this, the applicant will see the new state, and the set will no longer await a decision. The centre checks the papers off when they arrive.")) }
         }
         button #confirm { (label) } " " a href=(path) { (l.t("Вернуться без изменений", "Go back without a change")) }
     } }

@@ -443,6 +443,23 @@ fn continues(first: &Record<'_, Key>, row: &Record<'_, Key>, numbered: bool) -> 
     adds_nothing && is_lower(row) && !is_lower(first) && !first.raw(Key::Name).is_empty()
 }
 
+/// Returns true if a stray separator has moved a row's values into the next columns.
+fn is_shifted(table: &Table<'_, Key>, record: &Record<'_, Key>) -> bool {
+    let overflows =
+        |one: &Record<'_, Key>| one.stray.iter().any(|(at, _)| table.columns.iter().all(|(_, own)| own < at));
+    let is_unusual = table.records.len() == 1
+        || table.records.iter().filter(|one| overflows(one)).count() * 2 <= table.records.len();
+    let is_authority = |text: &str| {
+        authorities::is_name_of_body(text)
+            || table.records.iter().any(|other| other.raw(Key::Authority) == text)
+    };
+    let has_authority_as_term = [Key::Term, Key::WorkingTerm]
+        .map(|key| record.raw(key))
+        .iter()
+        .any(|text| !text.is_empty() && !fits(Key::Term, text) && is_authority(text));
+    overflows(record) && is_unusual || has_authority_as_term
+}
+
 fn entry(
     place: Message,
     (table, record): (&Table<'_, Key>, &Record<'_, Key>),
@@ -461,6 +478,14 @@ fn entry(
     };
     if !own_name.contains(char::is_alphabetic) || own_name.starts_with('#') {
         notes.not_taken(&place, "в строке нет названия услуги", "the row has no name of a service");
+        return None;
+    }
+    if is_shifted(table, record) {
+        notes.not_taken(
+            &place,
+            "значения сдвинуты на столбец вправо, и строка пропущена: проверьте лишний разделитель",
+            "the values are shifted to the right, so the row was skipped: look for a stray separator",
+        );
         return None;
     }
     let form_file = record.text(Key::Form);
@@ -497,6 +522,10 @@ fn entry(
             Err(message) => {
                 reading.add_value(title_of(&SERVICES, key), text);
                 notes.add(Severity::NotTaken, &draft.place, message.about(&quoted(text)));
+                // Without its list of applicants, the service would admit everybody.
+                if *key == Key::Receivers {
+                    return None;
+                }
             }
         }
     }

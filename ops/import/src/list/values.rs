@@ -136,9 +136,16 @@ pub(crate) fn receivers(text: &str) -> Result<Vec<i32>, Message> {
         text
     };
     let (mut named, mut denied) = (Vec::<ReceiverKind>::new(), Vec::new());
-    named.extend([Person, NonCitizen, SoleTrader, LegalEntity].into_iter().filter(|_| text.is_empty()));
+    let words = fold(text);
+    let is_all_but = matches!(
+        Vec::from_iter(words.split(' '))[..],
+        ["все", "кроме" | "за", ..] | ["все", "заявители" | "категории", "кроме" | "за", ..] | ["кроме", ..]
+    );
+    named.extend(
+        [Person, NonCitizen, SoleTrader, LegalEntity].into_iter().filter(|_| text.is_empty() || is_all_but),
+    );
     for item in items(text, &[';', ',', '\n']) {
-        let (mut is_denied, mut is_foreign, mut is_about_people) = (false, false, false);
+        let (mut is_denied, mut is_foreign, mut is_about_people) = (is_all_but, false, false);
         for word in fold(&item).split(' ') {
             is_denied |= ["не", "кроме", "исключением"].contains(&word);
             is_about_people &= !["и", "или", "также"].contains(&word);
@@ -169,7 +176,7 @@ pub(crate) fn receivers(text: &str) -> Result<Vec<i32>, Message> {
         .into_iter()
         .filter(|kind| named.contains(kind) && !denied.contains(kind));
     let found: Vec<i32> = found.map(i32::from).collect();
-    if found.is_empty() {
+    if found.is_empty() || is_all_but && denied.is_empty() {
         return Err(Message::new(
             "заявителей обозначают так: ФЛ, ИП, ЮЛ",
             "applicants are written as: person, sole trader, legal entity",

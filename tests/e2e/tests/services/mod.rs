@@ -3,8 +3,11 @@
 mod applications;
 mod calendars;
 mod combinations;
+mod editions;
+mod endings;
 mod entrances;
 mod first_office;
+mod following;
 mod main_job;
 mod midnight;
 pub mod migration;

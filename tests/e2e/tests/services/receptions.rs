@@ -12,9 +12,9 @@ use okno_e2e::{
     queue,
 };
 
-const SERVICE: &str = "test.plain";
+pub const SERVICE: &str = "test.plain";
 
-async fn centre() -> (Cluster, Tab) {
+pub async fn centre() -> (Cluster, Tab) {
     let cluster = Cluster::start(1).await;
     queue::wait_level(&cluster).await;
     let admin = cluster.admin();
@@ -27,7 +27,7 @@ async fn centre() -> (Cluster, Tab) {
 }
 
 /// Submits the page's form for this path, with its required boxes ticked. `typed` replaces or adds fields.
-async fn submit(clerk: &Tab, page: &Page, path: &str, typed: &[(&str, &str)]) -> Page {
+pub async fn submit(clerk: &Tab, page: &Page, path: &str, typed: &[(&str, &str)]) -> Page {
     let form = page.forms.iter().find(|form| form.action.path() == path);
     let mut form = form.unwrap_or_else(|| panic!("no form {path}: {page:?}")).clone();
     form.controls.retain(|one| !one.is_button() && typed.iter().all(|(name, _)| *name != one.name));
@@ -53,7 +53,7 @@ async fn press(clerk: &Tab, button: &str, ticket: &str) -> Page {
     page
 }
 
-async fn enter_visitor(clerk: &Tab, page: &Page, n: u32) -> Page {
+pub async fn enter_visitor(clerk: &Tab, page: &Page, n: u32) -> Page {
     let passport = format!("0000 {n:06}");
     let person = [
         ("last_name", "Образцова"),

@@ -30,6 +30,18 @@ reasons! {
         "Плательщик сменился, льгота снята" "The payer has changed, so the exemption was removed. This is only a warning";
     PAYER_CHANGED FailedPrecondition
         "Плательщик сменился, а в деле записан прежний платёж" "The payer has changed, and the case keeps the earlier payment. This is only a warning";
+    REQUEST_UNCHECKED FailedPrecondition
+        "Запрос, который требует услуга, не выполнен: его модуль не установлен"
+        "The service requires a request whose module is not installed. This is only a warning";
+    RESULT_UNNAMED FailedPrecondition
+        "В деле есть файл результата, который не относится к решению и не выдаётся"
+        "The case has a result file that its decision does not name, and that is withheld. This is only a warning";
+    EDITION_ASSUMED FailedPrecondition
+        "Редакция услуги на день приёма неизвестна, взята самая ранняя подходящая"
+        "The service's edition on the day of acceptance is unknown, so the earliest that fits applies. This is only a warning";
+    ANSWERS_UNCORRECTED FailedPrecondition
+        "Исправленные сведения не попали в ответы заявления: проверьте их"
+        "The corrected details could not be put into the application's answers. This is only a warning";
     PAYMENT_REUSED FailedPrecondition
         "Этот платёж уже записан в другом деле" "Another case has the same payment. This is only a warning";
 }

@@ -112,6 +112,8 @@ pub enum Message {
     ChannelRequests(Vec<ChannelRequest>),
     /// Channel → feed: the answers of one commit.
     ChannelAnswers(Vec<ChannelAnswer>),
+    /// From a case to its rating: the case was entered by mistake.
+    Annulled,
 }
 
 /// The role of a message in flow control between two entities.
@@ -162,6 +164,7 @@ impl Message {
             | Self::OfflineNoted(_)
             | Self::Erased(_)
             | Self::FileErased
+            | Self::Annulled
             | Self::ChannelAnswers(_)
             | Self::FileNoted => MessageRole::Answer,
         }
@@ -218,6 +221,7 @@ impl Message {
             Self::ChannelRequests(_) => "channel-requests",
             Self::ChannelAnswers(_) => "channel-answers",
             Self::FileErased => "file-erased",
+            Self::Annulled => "annulled",
         }
     }
 
@@ -226,6 +230,7 @@ impl Message {
         match self {
             Self::Refused { of, .. } => of.level(),
             Self::Complex(_) => level::SERVICES,
+            Self::Annulled => level::AFTER_CASES,
             Self::ChannelRequests(_) | Self::ChannelAnswers(_) => level::LEDGERS,
             Self::Privacy(
                 privacy::PrivacyMessage::WithdrawConsentOf(_) | privacy::PrivacyMessage::Keep(_),

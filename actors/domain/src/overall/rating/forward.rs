@@ -161,6 +161,10 @@ impl Mark {
         for parcel in
             passed.parcels.iter_mut().filter(|parcel| matches!(parcel.fate, ParcelStatus::Waiting(_)))
         {
+            if self.root.is_void {
+                parcel.fate = ParcelStatus::Failed("annulled".to_owned());
+                continue;
+            }
             if parcel.body.is_none()
                 && let Some(content) = rules.and_then(|rules| self.body(parcel.sort, given, rules, context))
             {

@@ -7,7 +7,7 @@
 //!
 //! Invariants:
 //!
-//! - A rating is given once and never changes.
+//! - A rating is given once and never changes. It stops counting if its case is annulled.
 //! - Giving a rating only sets a timer and sends nothing, so a channel cannot delay or refuse it.
 //! - A request that a channel refuses or lets expire is retried indefinitely.
 //! - No outgoing data identifies the case.
@@ -53,14 +53,14 @@ pub struct RatedCase {
 }
 
 impl RatedCase {
-    /// Reads the details from a case. Returns `None` if it was never accepted.
+    /// Reads the details from a case. Returns `None` if it was never accepted, or is annulled.
     pub fn of(case: &Case) -> Option<Self> {
         let head = case.head();
         Some(Self {
             office: head.office.clone(),
             service: head.service.clone(),
             officer: case.officer().map(|one| one.officer.clone()).unwrap_or_default(),
-            accepted_ms: head.due.as_ref()?.accepted_ms,
+            accepted_ms: head.due.as_ref().filter(|_| !case.is_annulled())?.accepted_ms,
             issued_ms: case.steps().find(|step| step.to == State::Issued).map(|step| step.stamp.at_ms),
         })
     }
@@ -89,6 +89,9 @@ pub struct Root {
     pub given: Option<Box<Given>>,
     /// The messages for the monitoring system. Empty if the rating is not forwarded.
     pub parcels: Vec<Parcel>,
+    /// True once the case is annulled.
+    #[serde(with = "crate::since::Since::<12>")]
+    pub is_void: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -113,6 +116,8 @@ pub enum Event {
     Forgotten,
     /// The case was erased, so the telephone number and the survey's body were deleted. The scores stay.
     PhoneErased,
+    /// The case was annulled. Holds the rating that reports take back, without its telephone number.
+    Voided(Box<Given>),
 }
 
 /// The new state of a rating's messages for the monitoring system.
@@ -193,6 +198,19 @@ impl Mark {
             return Err(refuse(MARK_EARLY));
         }
         Ok(())
+    }
+
+    fn void(&self, context: &Context<'_>) -> Decision<Self> {
+        let Some(given) = self.root.given.as_deref().filter(|_| !self.root.is_void) else {
+            return decision_of(Vec::new(), Reply::None);
+        };
+        let event = Event::Voided(Box::new(Given { phone: String::new(), ..given.clone() }));
+        let is_waiting =
+            self.root.parcels.iter().any(|parcel| matches!(parcel.fate, ParcelStatus::Waiting(_)));
+        Decision {
+            timers: Vec::from_iter(is_waiting.then(|| forward::wake(context.now_ms))),
+            ..decision_of(vec![event], Reply::None)
+        }
     }
 
     pub fn status(&self) -> ForwardStatus {
@@ -285,6 +303,7 @@ impl Entity for Mark {
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         match message {
+            Message::Annulled => Ok(self.void(context)),
             Message::Erased(_) => Ok(self.erase_phone(context)),
             _ => self.take_channel_message(source, message, context),
         }
@@ -301,6 +320,7 @@ impl Entity for Mark {
     fn evolve(&mut self, event: &Event, _meta: &EventMeta) {
         match event {
             Event::Given(given) => self.root.given = Some(given.clone()),
+            Event::Voided(_) => self.root.is_void = true,
             Event::Passed(passed) => self.root.parcels.clone_from(&passed.parcels),
             Event::Forgotten | Event::PhoneErased => {
                 self.root.given.iter_mut().for_each(|given| given.phone.clear())
@@ -309,7 +329,11 @@ impl Entity for Mark {
     }
 
     fn level(event: &Event) -> u32 {
-        if matches!(event, Event::PhoneErased) { level::LIFE_CYCLE } else { level::STATE }
+        match event {
+            Event::Given(_) | Event::Passed(_) | Event::Forgotten => level::STATE,
+            Event::PhoneErased => level::LIFE_CYCLE,
+            Event::Voided(_) => level::AFTER_CASES,
+        }
     }
 
     fn root(&self) -> Root {
@@ -326,14 +350,20 @@ impl Entity for Mark {
             let rest = [&given.marks[..], &[self.status() as u8], given.about.service.as_bytes(), &[0]];
             Row { table: Table::MarkByDay, key: [prefix, rest.concat()].concat() }
         };
-        self.root.given.as_deref().filter(|_| part.is_none()).map(row).into_iter().collect()
+        self.root
+            .given
+            .as_deref()
+            .filter(|_| part.is_none() && !self.root.is_void)
+            .map(row)
+            .into_iter()
+            .collect()
     }
 
     fn body_writes<'a>(&self, _input: &Input<'a, Self>, events: &'a [Event]) -> Vec<BodyWrite<'a>> {
         let mut body_writes = Vec::new();
         for event in events {
             match event {
-                Event::Given(_) => {}
+                Event::Given(_) | Event::Voided(_) => {}
                 Event::PhoneErased => {
                     body_writes.push(BodyWrite { number: ParcelKind::Survey.number(), body: None })
                 }

@@ -11,13 +11,16 @@ use crate::{
 use std::collections::BTreeSet;
 
 pub const HASH_BYTES: usize = 8;
+/// The hash of a term.
+pub type Key = [u8; HASH_BYTES];
+
 /// The number of terms above which a text is listed once, as a candidate for everybody. It bounds a commit's size.
 const TERMS_MAX: usize = 16;
 const EVERYBODY: [u8; HASH_BYTES] = [0; HASH_BYTES];
 /// The length of the shortest telephone number that identifies somebody.
 const LAST_DIGITS: usize = 6;
 
-fn hashes(terms: impl IntoIterator<Item = String>) -> BTreeSet<[u8; HASH_BYTES]> {
+pub fn hashes(terms: impl IntoIterator<Item = String>) -> BTreeSet<Key> {
     terms.into_iter().filter_map(|term| hidden_key(&term)?.first_chunk().copied()).collect()
 }
 
@@ -43,7 +46,11 @@ pub(crate) fn rows(values: &[&str], further: impl IntoIterator<Item = String>, p
             .chain(further),
     );
     let all = if all.len() > TERMS_MAX { [EVERYBODY].into() } else { all };
-    all.iter().map(|hash| Row { table: Table::Mention, key: [hash, place.as_bytes()].concat() }).collect()
+    all.iter().map(|hash| row(hash, place)).collect()
+}
+
+pub(crate) fn row(hash: &Key, place: &str) -> Row {
+    Row { table: Table::Mention, key: [hash, place.as_bytes()].concat() }
 }
 
 pub fn terms_of(person: &Party) -> impl Iterator<Item = String> {

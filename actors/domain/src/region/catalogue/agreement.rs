@@ -162,6 +162,22 @@ impl Catalogue {
         self.authority(&service.authority)?.agreement.as_deref()
     }
 
+    /// Returns the active services whose rules require a request that their authority's agreement does not allow, each with that
+    /// request's first kind.
+    pub fn barred_requests(&self) -> Vec<(&Service, &str)> {
+        let mut barred = Vec::new();
+        for service in self.services().filter(|service| service.active) {
+            let Some(agreement) = self.agreement(service) else { continue };
+            for rule in &service.details.rules {
+                let is_barred = rule.requests.iter().all(|code| agreement.expect_kind(code).is_err());
+                barred
+                    .extend(rule.requests.first().filter(|_| is_barred).map(|code| (service, code.as_str())));
+            }
+        }
+        barred.dedup_by_key(|(service, code)| (&service.code, *code));
+        barred
+    }
+
     /// Returns true if the service is active, and its authority's agreement covers it on this day.
     pub fn takes_cases(&self, service: &Service, day: Date) -> bool {
         service.active

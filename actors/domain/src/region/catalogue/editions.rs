@@ -9,10 +9,11 @@ use super::{
     entity::Load,
 };
 use crate::{
+    checked::Checked,
     directory::Directory,
     entity::Refusal,
     exchange::BodyRef,
-    refusal::{SERVICE_INACTIVE, SERVICE_UNKNOWN, refuse},
+    refusal::{EDITION_ASSUMED, SERVICE_INACTIVE, SERVICE_UNKNOWN, refuse},
     time::local_date,
 };
 use jiff::civil::Date;
@@ -97,6 +98,34 @@ pub fn region_day(directory: &Directory, now_ms: i64) -> Date {
     local_date(now_ms, offset.unwrap_or(DEFAULT_OFFSET_MINUTES))
 }
 
+/// The catalogue at a moment. A draft follows the edition that is in force then, so every reader of a case's service takes this.
+#[derive(Clone, Copy)]
+pub struct Dated<'a> {
+    pub catalogue: &'a Catalogue,
+    pub directory: &'a Directory,
+    pub now_ms: i64,
+}
+
+impl<'a> Dated<'a> {
+    /// Returns an office's local date.
+    pub fn today(self, office: &str) -> Date {
+        local_date(self.now_ms, self.directory.office(office).map_or(0, |office| office.utc_offset_minutes))
+    }
+
+    /// Returns the edition of a service that is in force at an office.
+    pub fn in_force(self, office: &str, service: &str) -> Option<&'a Service> {
+        self.catalogue.service_on(service, self.today(office))
+    }
+}
+
+impl std::ops::Deref for Dated<'_> {
+    type Target = Catalogue;
+
+    fn deref(&self) -> &Catalogue {
+        self.catalogue
+    }
+}
+
 /// Returns true if two editions differ at most in their number, their first day and where the form is stored.
 fn same_content(one: &Service, other: &Service) -> bool {
     let content = |service: &Service| {
@@ -128,11 +157,26 @@ impl Catalogue {
         }
     }
 
-    /// Returns the edition that was in force on a past day, before later ones were published.
-    pub(crate) fn service_as_of(&self, code: &str, day: Date) -> Option<&Service> {
-        let mut history = self.history(code)?.clone();
+    /// Returns the edition that was in force on a past day, before later ones were published. It is unknown for a day before the first.
+    pub(crate) fn service_as_of(&self, code: &str, day: Date) -> Checked<&Service> {
+        let Some(mut history) = self.history(code).cloned() else { return Checked::No };
         history.editions.retain(|edition| edition.published_on <= day);
-        self.edition(code, history.on(day)?.details.edition)
+        match history.on(day).and_then(|service| self.edition(code, service.details.edition)) {
+            Some(service) => Checked::Yes(service),
+            None => Checked::Unknown(refuse(EDITION_ASSUMED)),
+        }
+    }
+
+    /// Returns the edition for a day before a service's first publication: the first one, with the corrections that were published
+    /// on the same day and name no later first day.
+    pub(crate) fn earliest_edition(&self, code: &str, day: Date) -> Option<&Service> {
+        let editions = &self.history(code)?.editions;
+        let first = editions.first()?;
+        let is_correction = |one: &&Edition| {
+            one.published_on == first.published_on
+                && one.service.details.in_force_from.is_none_or(|from| from <= day)
+        };
+        Some(&editions.iter().rfind(is_correction).unwrap_or(first).service)
     }
 
     /// Returns all editions of a service, oldest first.

@@ -32,7 +32,7 @@ pub use calendar_review::CalendarReview;
 pub use check::Problem;
 pub use check_details::form_problem;
 pub use details::{Fee, FeeExemption, FeePayee, Ground, PartyRole, Route, ServiceDetails};
-pub use editions::{Edition, Expected, region_day};
+pub use editions::{Dated, Edition, Expected, region_day};
 pub use entity::{Catalogue, Command, Event, Load, Part, Reply, Root};
 pub use files::SourceFile;
 pub use model::{

@@ -376,7 +376,7 @@ impl Entity for Directory {
         let changes = events.iter().filter(|event| event.bumps_version()).count();
         // A region without offices has no cases to migrate.
         if self.root.version == 0 && changes > 0 && level::allows(context.level, level::PARTIES) {
-            events.push(Event::CasesUpToDate { level: context.level.min(level::LEDGERS) });
+            events.push(Event::CasesUpToDate { level: context.level.min(level::DELIVERIES) });
         }
         let reply = Reply::Version(self.root.version + changes as u64);
         Ok(Decision { events, reply, sends: Vec::new(), timers: Vec::new() })

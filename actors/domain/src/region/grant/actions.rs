@@ -91,12 +91,21 @@ actions! {
         "Добавлять в дело больше предельного размера, как в версии 0.1" "Add to a case beyond its size limit, as in version 0.1";
     ReadScans "read-scans" [Connector Portal]
         "Скачивать сканы документов, которые добавили другие" "Download the scans of documents that others have added";
+    ConfirmDelivery "confirm-delivery" [Connector Portal]
+        "Подтверждать, что заявитель получил результат" "Confirm that the applicant has got the result";
 }
 
 impl Action {
     /// Returns true if only a stored grant can allow the action, so that an upgrade gives it to nobody.
     pub const fn is_explicit(self) -> bool {
-        matches!(self, Self::ReadResults | Self::ReportPayments | Self::ExceedSize | Self::ReadScans)
+        matches!(
+            self,
+            Self::ReadResults
+                | Self::ReportPayments
+                | Self::ExceedSize
+                | Self::ReadScans
+                | Self::ConfirmDelivery
+        )
     }
 
     pub fn parse(name: &str) -> Option<Self> {

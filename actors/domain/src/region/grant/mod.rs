@@ -141,7 +141,13 @@ impl Grant {
 
     /// Returns the feature level that the grant's [explicit](Action::is_explicit) actions need, if it has any.
     pub(crate) fn explicit_level(&self) -> Option<u32> {
-        let level = if self.allows(Action::ReadScans) { level::LEDGERS } else { level::RULES };
+        let level = if self.allows(Action::ConfirmDelivery) {
+            level::DELIVERIES
+        } else if self.allows(Action::ReadScans) {
+            level::LEDGERS
+        } else {
+            level::RULES
+        };
         self.actions.iter().any(|action| action.is_explicit()).then_some(level)
     }
 

@@ -52,6 +52,12 @@ methods! {
             callers[operator] roles[] outside[] admin[];
         SettleDispute "Решение спора о платеже" "Settling a dispute about a payment" Changed Nothing Online []
             callers[operator] roles[] outside[] admin[];
+        NameResult "Отметка файлов решения" "Naming a decision's files" Changed Nothing Online []
+            callers[operator] roles[] outside[] admin[];
+        ConfirmDelivery "Подтверждение доставки результата" "Confirming a result's delivery" Changed Nothing Online []
+            callers[portal connector] roles[] outside[ConfirmDelivery] admin[];
+        WaiveRequest "Отказ от обязательного запроса" "Waiving a required request" Changed Nothing Online []
+            callers[operator] roles[] outside[] admin[];
         MoveCase "Перенос дела в другую услугу" "Moving a case to another service" Changed Nothing Online []
             callers[operator] roles[] outside[] admin[];
         MovePapers "Отметка о передаче документов" "Recording a move of papers" Changed Nothing Online []

@@ -32,6 +32,7 @@ use self::{
     documents::sharing,
     intake::{check, decide, edition, fee},
     model::{listing, size},
+    paper::delivery,
     privacy::erase,
     progress::{grounds, sequences},
     requests::{internal, outbound},
@@ -46,7 +47,7 @@ pub use self::{
     paper::{authority, handover, location, release, set},
     privacy::copies,
     progress::automation,
-    requests::{charges, correspondence, exchanges, fill, kinds},
+    requests::{charges, correspondence, exchanges, fill, kinds, required},
     staff::work,
     term::{extend, procedures},
 };
@@ -223,6 +224,10 @@ impl Case {
                     .missing_work_rows(context.level)
                     .into_iter()
                     .chain(self.missing_search_rows(context.level))
+                    .chain(
+                        self.relist(context)
+                            .filter(|_| self.lacks_delivery_list(context.dated(), context.level)),
+                    )
                     .collect();
                 Ok(self.with_upgrade(decide::done(events, Reply::None), context))
             }
@@ -237,7 +242,7 @@ impl Case {
             Command::SignStatement(signing) => self.sign_statement(signing, context),
             Command::AskSigned(asked) => self.request_signed(asked, context),
             Command::NoteCheck(found) => self.record_check(found),
-            Command::PutAnswers(answers) => self.put_answers(answers, self.service_due(context), context),
+            Command::PutAnswers(answers) => self.put_answers(answers, self.service(context.dated()), context),
             Command::RecordFee(record) => self.record_fee(record, context),
             Command::Backfill(found) => self.backfill(found, context),
         }
@@ -458,6 +463,11 @@ impl Entity for Case {
                 ) =>
             {
                 level::CLAIMS
+            }
+            Event::Ledger(entry)
+                if matches!(**entry, ledger::Entry::Decided(_) | ledger::Entry::Waived { .. }) =>
+            {
+                level::DELIVERIES
             }
             Event::Ledger(_) => level::LEDGERS,
             Event::Work(work::Event::Commented(comment)) if comment.cause.is_some() => level::RULES,

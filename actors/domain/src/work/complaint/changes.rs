@@ -192,7 +192,12 @@ impl Complaint {
 
     pub(super) fn apply_correction(&mut self, correction: &Arc<Correction>, recorded: Option<&Recorded>) {
         match &correction.before {
-            Superseded::Record(_) => self.root.recorded = recorded.cloned(),
+            Superseded::Record(before) => {
+                if recorded.is_none_or(|after| after.lodged.complainant != before.lodged.complainant) {
+                    self.root.keys.clear();
+                }
+                self.root.recorded = recorded.cloned();
+            }
             Superseded::Decision(_) => self.root.ended = None,
             Superseded::Attachment(file) => self.root.attachments.retain(|own| own.id != file.id),
         }

@@ -35,7 +35,7 @@ use crate::{
     message::{Message, register::number_wanted},
     method::Method,
     number::CaseNumber,
-    privacy::{self, Age, HoldChange, RecordClass, Restriction, Restrictions},
+    privacy::{self, Age, HoldChange, RecordClass, Restriction, Restrictions, mentions},
     refusal::{
         COMPLAINT_AGAINST_CALLER, COMPLAINT_CLOSED, COMPLAINT_FOR_AUTHORITY, COMPLAINT_FOR_FOUNDER,
         COMPLAINT_UNKNOWN, refuse,
@@ -48,7 +48,7 @@ use crate::{
 };
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 /// The maximum length of a name, address or reference, in characters.
 pub const LINE_MAX: usize = 300;
@@ -187,6 +187,9 @@ pub struct Root {
     pub attachments: Vec<FileRef>,
     #[serde(with = "Since::<9>")]
     pub sent: Option<Sent>,
+    /// The hashes of the complainant's numbers. The case leads to its complaints, so they get these only before its erasure.
+    #[serde(with = "Since::<12>")]
+    pub keys: BTreeSet<mentions::Key>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -228,12 +231,15 @@ pub enum Command {
         means: String,
         on: Option<Date>,
     },
+    /// Adds to [`Root::keys`]. Issued by nodes.
+    Identify(BTreeSet<mentions::Key>),
 }
 
 // Recording is allowed while new work is blocked, so that a complainant is not turned away.
 rows! { Command {
     Self::Record { .. } => completes(&[Method::RecordComplaint]).since(level::DOCUMENTS),
     Self::End { .. } => completes(&[Method::EndComplaint]).since(level::DOCUMENTS),
+    Self::Identify(_) => completes(&[]).since(level::AFTER_CASES),
     Self::Erase(_) => erasure::SPEC,
     Self::Hold(_) => HoldChange::SPEC,
     Self::Correct { .. } => completes(&[Method::CorrectComplaint]).since(level::SERVICES),
@@ -259,6 +265,7 @@ pub enum Event {
     },
     Attached(Box<FileRef>),
     AnswerSent(Box<Sent>),
+    Identified(BTreeSet<mentions::Key>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -432,6 +439,15 @@ impl Entity for Complaint {
             Command::Correct { lodged, on, seen, reason } => {
                 self.correct((lodged.as_ref(), *on), *seen, reason, context)
             }
+            Command::Identify(keys) => {
+                self.office()?;
+                Ok(decision_of(
+                    Vec::from_iter(
+                        (!keys.is_subset(&self.root.keys)).then(|| Event::Identified(keys.clone())),
+                    ),
+                    (),
+                ))
+            }
             Command::Revoke { reason } => self.revoke(reason, context),
             Command::Attach(files) => self.attach(files),
             Command::RemoveFile { file, reason } => self.remove_file(*file, reason, context),
@@ -516,6 +532,7 @@ impl Entity for Complaint {
                 self.apply_correction(correction, recorded.as_deref())
             }
             Event::Attached(file) => self.root.attachments.push(file.as_ref().clone()),
+            Event::Identified(keys) => self.root.keys.extend(keys),
             Event::AnswerSent(sent) => self.root.sent = Some(sent.as_ref().clone()),
         }
     }
@@ -535,6 +552,7 @@ impl Entity for Complaint {
             Event::Recorded(_) | Event::Numbered { .. } | Event::Ended(_) => level::DOCUMENTS,
             Event::Erased(_) | Event::Restricted(_) => level::LIFE_CYCLE,
             Event::Corrected { .. } | Event::Attached(_) | Event::AnswerSent(_) => level::SERVICES,
+            Event::Identified(_) => level::AFTER_CASES,
         }
     }
 
@@ -578,7 +596,13 @@ impl Entity for Complaint {
         let case = lodged.case.iter().flat_map(|case| {
             case.number.map(|number| number.to_string()).into_iter().chain([case.id.clone()])
         });
-        rows.extend(crate::privacy::mentions::rows(&[&lodged.complainant], case, &at_ms.to_string()));
+        rows.extend(mentions::rows(&[&lodged.complainant], case, &at_ms.to_string()));
+        for key in &self.root.keys {
+            let row = mentions::row(key, &at_ms.to_string());
+            if !rows.contains(&row) {
+                rows.push(row);
+            }
+        }
         rows
     }
 
@@ -600,6 +624,8 @@ impl Entity for Complaint {
             }
             Command::Erase(order) => order.authorise(context),
             Command::Hold(_) => privacy::expect_responsible(context),
+            // Its row admits only nodes.
+            Command::Identify(_) => Ok(()),
         }
     }
 }

@@ -26,7 +26,9 @@ impl Event {
                 recorded: recorded.as_deref().map(record),
             },
             Self::Numbered { .. } | Self::Erased(_) => self.clone(),
-            Self::Restricted(_) | Self::Attached(_) | Self::AnswerSent(_) => return None,
+            Self::Restricted(_) | Self::Attached(_) | Self::AnswerSent(_) | Self::Identified(_) => {
+                return None;
+            }
         })
     }
 }

@@ -201,7 +201,7 @@ impl World {
     fn check_parties(&mut self, slot: usize, case: &Case) {
         let people: Vec<_> = case.applicants().map(Resident::of).collect();
         let is_exempt = case
-            .fee(&self.cluster.world().catalogue)
+            .fee(self.cluster.world().at(self.cluster.now_ms))
             .is_some_and(|fee| !fee.exemption.is_empty() || fee.status == FeeStatus::Exempt);
         self.expect(
             !is_exempt || payer_of(case).is_some_and(|payer| self.cases[slot].exempt.contains(&payer)),
@@ -316,10 +316,12 @@ impl World {
         }
         let [own, other] = [case, &twin]
             .map(|one| (one.state(), one.head().deadline().map(|due| due.date), one.next_steps()));
-        let delivery = case.service(&self.cluster.world().catalogue).map(|service| service.delivery.kind);
+        let delivery =
+            case.service(self.cluster.world().at(self.cluster.now_ms)).map(|service| service.delivery.kind);
         self.expect(own == other, Twin, "the twin has another state or deadline", &(delivery, &own, &other));
         let owes = |one: &Case| {
-            one.fee(&self.cluster.world().catalogue).is_some_and(|fee| fee.status == FeeStatus::Due)
+            one.fee(self.cluster.world().at(self.cluster.now_ms))
+                .is_some_and(|fee| fee.status == FeeStatus::Due)
         };
         self.expect(owes(case) || !owes(&twin), Twin, "the twin owes a fee that was paid", &());
     }

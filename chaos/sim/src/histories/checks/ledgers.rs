@@ -17,7 +17,6 @@ use okno_domain::case::{
 };
 use okno_domain::{
     case::{Case, DocumentForm, DocumentHandling, State, is_done},
-    level,
     people::Applicant,
 };
 use okno_runtime::CaseFilter;
@@ -31,7 +30,7 @@ impl World {
             "a case shows another sum than was paid",
             &(paid, recorded),
         );
-        let Some(fee) = case.fee(&world.catalogue) else { return };
+        let Some(fee) = case.fee(world.at(self.cluster.now_ms)) else { return };
         let is_urgent = case.answers().is_some_and(|own| own.notes.facts.iter().any(|fact| fact == URGENT));
         let due = match (fee.exemption.is_empty(), is_ruled(case)) {
             (true, true) if is_urgent => URGENT_FEE,
@@ -46,7 +45,7 @@ impl World {
             .as_ref()
             .map_or(due, |(_, sum)| if fee.exemption.is_empty() { *sum } else { due.min(*sum) });
         let (balance, applied) =
-            (case.balance(&world.catalogue), self.cases[slot].refunds.values().sum::<u64>());
+            (case.balance(world.at(self.cluster.now_ms)), self.cases[slot].refunds.values().sum::<u64>());
         let used = if case
             .steps()
             .filter(|one| one.to != State::Archived)
@@ -69,11 +68,12 @@ impl World {
             case.steps().next().filter(|_| before.is_some_and(|old| old.state() == State::Draft));
         if let Some((record, total)) = accepted_by.zip(self.payments.get(&fee.reference)) {
             let served = self.cases.iter().filter_map(|one| one.seen.as_ref());
-            let served = served.filter(|one| !matches!(one.state(), State::Draft | State::Withdrawn));
+            let served = served.filter(|one| {
+                !matches!(one.state(), State::Draft | State::Withdrawn) && !one.has_claim(Standing::Disputed)
+            });
             let shares =
                 served.filter_map(|one| one.head().fee.as_ref()).filter(|one| one.reference == fee.reference);
             let holds = record.stamp.by.kind == "operator"
-                || self.cluster.level() >= level::CLAIMS
                 || shares.map(|one| one.paid_kopecks).sum::<u64>() <= *total;
             self.expect(
                 holds,
@@ -95,7 +95,8 @@ impl World {
                 if payment.reference != reference || case.claim_on(payment).standing == Standing::Earlier {
                     return 0;
                 }
-                let (balance, fee) = (case.balance(&world.catalogue), case.fee(&world.catalogue));
+                let (balance, fee) =
+                    (case.balance(world.at(self.cluster.now_ms)), case.fee(world.at(self.cluster.now_ms)));
                 let due = fee.filter(|_| !case.is_withdrawn()).map_or(0, |fee| fee.kopecks);
                 due - balance.unpaid + balance.applied
             };
@@ -185,7 +186,7 @@ impl World {
             let decision = before.steps().find(|one| one.step.result_details().is_some());
             if decision.is_some_and(|old| case.revoked_steps().any(|one| one.number == old.number)) {
                 let mut released =
-                    case.release(Way::Desk, &self.cluster.world().catalogue).unwrap_or_default();
+                    case.release(Way::Desk, self.cluster.world().at(self.cluster.now_ms)).unwrap_or_default();
                 released.retain(|one| one.number <= before.head().documents_last);
                 self.expect(released.is_empty(), Custody, "a revoked result is released", &());
             }
@@ -199,7 +200,7 @@ impl World {
             let is_released = case
                 .scans()
                 .flat_map(|scan| &scan.files)
-                .any(|file| case.releases_result(file.id, &self.cluster.world().catalogue));
+                .any(|file| case.releases_result(file.id, self.cluster.world().at(self.cluster.now_ms)));
             self.expect(!is_released, Custody, "a result is released against the service's rules", &"portal");
         }
     }

@@ -53,7 +53,7 @@ impl World {
 
     pub(super) fn check_offers(&mut self, slot: usize, case: &Case) {
         let (world, mut refused) = (self.cluster.world(), Vec::new());
-        if case.electronic_result(&world.catalogue).is_ok() {
+        if case.electronic_result(world.at(self.cluster.now_ms)).is_ok() {
             let phones = case.applicants().map(|one| Resident::of(one).phone());
             for phone in phones.filter(|phone| case.party_by_phone(phone).is_ok()) {
                 let by = principal("portal", RECEIPT_PORTAL);
@@ -70,7 +70,7 @@ impl World {
             };
             refused.push(("return of a result".into(), self.tried(case, &command.into())));
         }
-        let form = case.service(&world.catalogue).and_then(|own| own.details.form.as_ref());
+        let form = case.service(world.at(self.cluster.now_ms)).and_then(|own| own.details.form.as_ref());
         if let Some(form) =
             form.filter(|_| case.has_outdated_answers() && case.is_correctable() && !case.is_blocked())
         {
@@ -90,13 +90,17 @@ impl World {
                 self.tried(case, &Action::Revoke { step: record.number }.because("ошибка")),
             ));
         }
-        if let Some(owed) = case.service(&world.catalogue).and_then(|own| case.owed_documents(own).pop()) {
+        if let Some(owed) =
+            case.service(world.at(self.cluster.now_ms)).and_then(|own| case.owed_documents(own).pop())
+        {
             let (kind, form, (reference, note, handling)) =
                 (owed.code.clone(), DocumentForm::Original, Default::default());
             let add = Command::AddDocument { kind, form, sheets: 1, reference, note, handling };
             refused.push(("missing document".into(), self.tried(case, &add)));
         }
-        for kind in case.awaited_requests(&world.catalogue).into_iter().filter(|_| case.is_open()) {
+        for kind in
+            case.awaited_requests(world.at(self.cluster.now_ms)).into_iter().filter(|_| case.is_open())
+        {
             let bodies =
                 vec![RequestBody {
                     subject: "запрос".into(), key: String::new(), body: Content(vec![1])

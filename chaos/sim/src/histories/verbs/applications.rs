@@ -88,7 +88,7 @@ fn change_order(w: &mut World) -> Option<()> {
         (1, _) => (order.documents[0].note, order.documents[0].files) = (w.text(), vec![w.file(Media::Pdf)]),
         _ => opening.answers = answers(w, &opening.service, true),
     }
-    let (plan, _) = case.plan(&order, &shop(), &w.cluster.world().catalogue).ok()?;
+    let (plan, _) = case.plan(&order, &shop(), w.cluster.world().at(w.cluster.now_ms)).ok()?;
     let plan = Vec::from_iter(plan.into_iter().filter_map(|one| kinds_of(&AnyCommand::Case(one))[0]));
     match w.refusal_of(&shop(), Command::Submit(Box::new(order.clone()))) {
         Some(reason) => w.expect(false, Offered, "a planned submission is refused", &(reason, plan)),
@@ -100,7 +100,8 @@ fn change_order(w: &mut World) -> Option<()> {
 /// Pays what the case shows as unpaid. Its portal reports that sum, whereas a clerk records and checks the total.
 fn pay(w: &mut World) -> Option<()> {
     let (case, world) = (w.case().filter(|case| case.is_open() && !case.is_blocked())?, w.cluster.world());
-    let (status, unpaid) = (case.fee(&world.catalogue)?.status, case.balance(&world.catalogue).unpaid);
+    let (status, unpaid) =
+        (case.fee(world.at(w.cluster.now_ms))?.status, case.balance(world.at(w.cluster.now_ms)).unpaid);
     let old = case.head().fee.as_deref().cloned().unwrap_or_default();
     if status != FeeStatus::Due {
         (status == FeeStatus::Unchecked).then_some(())?;
@@ -120,7 +121,7 @@ fn pay(w: &mut World) -> Option<()> {
     };
     let is_refunded = w.others(&case).iter().any(has_refund);
     // A new payment takes the place of a disputed one.
-    let is_summed = !w.cluster.is_cut && case.balance(&world.catalogue).disputed == 0;
+    let is_summed = !w.cluster.is_cut && case.balance(world.at(w.cluster.now_ms)).disputed == 0;
     match w.refusal_of(&by, Command::RecordFee(Box::new(record))) {
         Some(_) if is_refunded && by.kind == "operator" => return None,
         Some(reason) => {

@@ -117,7 +117,7 @@ fn automate(w: &mut World) -> Option<()> {
     };
     let request =
         KindsRequest { kinds: vec![RESULT_KIND.into()], bodies: vec![body(w)?], order: SendOrder::Parallel };
-    let command = match (case.task(&w.cluster.world().catalogue).map(Task::group), w.pick(6)) {
+    let command = match (case.task(w.cluster.world().at(w.cluster.now_ms)).map(Task::group), w.pick(6)) {
         (None, _) if case.state() == State::Accepted => return w.give(Command::AskKinds(Box::new(request))),
         (None, _) => return reply(w),
         (Some(group), 0) => automation::Command::Stop { group, reason: w.text() },
@@ -382,7 +382,7 @@ fn download(w: &mut World) -> Option<()> {
         w.give(Command::Advance { step: Step::MakeReady { note: String::new() } })?;
     }
     let (party, by) = (w.party()?, principal("portal", okno_domain::grant::RECEIPT_PORTAL));
-    let files = case.electronic_result(&w.cluster.world().catalogue).unwrap_or_default();
+    let files = case.electronic_result(w.cluster.world().at(w.cluster.now_ms)).unwrap_or_default();
     let files = files.iter().map(|file| file.id).filter(|_| w.has_ledgers()).collect();
     w.send::<Case>(&by, case.id(), Command::Collect { phone: party.phone(), files })?;
     w.tracked().collectors.insert(party);

@@ -31,7 +31,7 @@ use std::sync::Arc;
 
 super::verbs! {
     offline { put_payment Fee 8, take_step Papers 10, }
-    online { refund Fee 8, settle_dispute Fee 10, move_case Cancellation 3, move_papers Papers 6, recall Papers 3, return_result Papers 6, step_with_batch Batches 14, }
+    online { refund Fee 8, settle_dispute Fee 10, move_case Cancellation 3, move_papers Papers 6, recall Papers 3, return_result Papers 6, name_result Papers 4, confirm_delivery Papers 6, waive_request Papers 2, step_with_batch Batches 14, }
 }
 
 fn current(w: &World) -> Option<Arc<Case>> {
@@ -53,7 +53,7 @@ impl World {
     pub fn as_judged(&self, case: &Case) -> Case {
         case.clone().as_judged(
             &Claimants { cases: self.others(case), is_cut: false },
-            &self.cluster.world().catalogue,
+            self.cluster.world().at(self.cluster.now_ms),
         )
     }
 
@@ -75,11 +75,12 @@ impl World {
             }
             Some(cases)
         };
+        let dated = world.at(self.cluster.now_ms);
         let view = |cases: Vec<Case>| {
             Vec::from_iter(cases.iter().map(|one| {
                 (
                     one.state(),
-                    one.balance(&world.catalogue),
+                    one.balance(dated),
                     Vec::from_iter(one.papers()),
                     one.copies_left(),
                     one.choices().len(),
@@ -89,7 +90,7 @@ impl World {
         let money = |cases: &[Case]| {
             cases
                 .iter()
-                .map(|one| one.balance(&world.catalogue))
+                .map(|one| one.balance(dated))
                 .map(|own| own.paid.saturating_sub(own.moved))
                 .sum::<u64>()
         };
@@ -186,7 +187,7 @@ fn put_payment(w: &mut World) -> Option<()> {
 /// Prints the application for what the case shows as refundable, or cancels one.
 fn refund(w: &mut World) -> Option<()> {
     let case = current(w).filter(|case| !case.is_blocked())?;
-    let kopecks = w.as_judged(&case).balance(&w.cluster.world().catalogue).refundable;
+    let kopecks = w.as_judged(&case).balance(w.cluster.world().at(w.cluster.now_ms)).refundable;
     if kopecks == 0 {
         let print = *w.tracked().refunds.keys().next()?;
         w.give(Command::CancelRefund { print }.into())?;
@@ -237,8 +238,9 @@ fn move_case(w: &mut World) -> Option<()> {
     let references = case.payments();
     w.tracked().texts.retain(|text| references.iter().all(|one| !one.reference.contains(text)));
     let (id, world) = (w.cases[free].id.clone(), w.cluster.world());
+    let dated = world.at(w.cluster.now_ms);
     w.run_plan(|cases| {
-        cases[0].plan_move(cases.iter().find(|one| one.id() == id).unwrap_or(&cases[0]), &world.catalogue)
+        cases[0].plan_move(cases.iter().find(|one| one.id() == id).unwrap_or(&cases[0]), dated)
     })
 }
 
@@ -255,6 +257,28 @@ fn move_papers(w: &mut World) -> Option<()> {
     let expected = case.papers().map(|(own, holder)| (own, if own == item { to.clone() } else { holder }));
     w.expect(after.papers().eq(expected), Custody, "a paper is not where it was put", &(item, &to));
     Some(())
+}
+
+fn name_result(w: &mut World) -> Option<()> {
+    let case = current(w).filter(|case| case.has_result())?;
+    let results = case.documents().filter(|one| one.effective_kind() == "result");
+    let documents = results.map(|one| one.number).filter(|_| w.varies()).collect();
+    w.give(Command::NameResult { documents }.into())
+}
+
+fn confirm_delivery(w: &mut World) -> Option<()> {
+    let case = current(w)?;
+    let collector = case.applicants().next().map(Resident::of);
+    w.give(Command::ConfirmDelivery { party: 0, documents: Vec::new() }.into())?;
+    w.tracked().collectors.extend(collector);
+    Some(())
+}
+
+fn waive_request(w: &mut World) -> Option<()> {
+    let (case, world) = (current(w)?, w.cluster.world());
+    let kind = case.awaited_requests(world.at(w.cluster.now_ms)).pop()?;
+    let reason = w.text();
+    w.give(Command::WaiveRequest { kind, reason }.into())
 }
 
 fn recall(w: &mut World) -> Option<()> {

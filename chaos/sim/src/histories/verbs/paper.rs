@@ -2,7 +2,7 @@
 
 use crate::histories::{
     checks::Invariant,
-    region::{AUTHORITY, OFFICES, principal, staff},
+    region::{AUTHORITY, OFFICES, Resident, principal, staff},
     world::World,
 };
 use okno_domain::{
@@ -83,7 +83,7 @@ fn carry(w: &mut World) -> Option<()> {
         let world = w.cluster.world();
         let serving = |office| world.directory.serving(office).map(|office| &office.code);
         let is_collected_here = register.destination().and_then(serving) == serving(case.issuing_office());
-        let needs_signature = case.service(&world.catalogue)?.details.signed_decision;
+        let needs_signature = case.service(world.at(w.cluster.now_ms))?.details.signed_decision;
         let gets_ready = back.ready
             && !needs_signature
             && is_collected_here
@@ -138,13 +138,20 @@ fn send_set(w: &mut World) -> Option<()> {
         super::cases::add_document(w)?;
         case = w.cluster.read::<Case>(case.id())?.into();
     }
-    let documents = case.set(case.service(&w.cluster.world().catalogue)?, Medium::Channel).documents;
+    let documents =
+        case.set(case.service(w.cluster.world().at(w.cluster.now_ms))?, Medium::Channel).documents;
     let (bodies, reason) = (vec![super::cases::body(w)?], w.text());
     w.give(case::Command::SendSet(Box::new(Dispatch { code: SET_KIND.into(), reason, documents, bodies })))
 }
 
 /// Acts as the authority's own staff.
 fn decide(w: &mut World) -> Option<()> {
+    let case = w.case()?;
+    if case.route() == Route::IssuedByAuthority && case.has_result() {
+        as_authority(w, AuthorityAction::Issue { received_by: String::new() })?;
+        w.tracked().collectors.extend(case.applicants().map(Resident::of));
+        return Some(());
+    }
     let action = match w.pick(4) {
         1 | 3 if w.case()?.state() == case::State::Suspended => AuthorityAction::Resume,
         0 => AuthorityAction::Receive,

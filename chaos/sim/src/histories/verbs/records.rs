@@ -127,7 +127,7 @@ fn import_twin(w: &mut World) -> Option<()> {
         && case.placement().is_none()
         && case.predecessors().is_empty()
         && case.requests().len() == 0
-        && case.service(&world.catalogue) == world.catalogue.service(&case.head().service);
+        && case.service(world.at(w.cluster.now_ms)) == world.catalogue.service(&case.head().service);
     let row = exported(w, &case).filter(|_| is_plain)?;
     w.tracked().twin = Some(import_row(w, &row)?);
     w.twinned.insert(Resident::of(&row.applicant));

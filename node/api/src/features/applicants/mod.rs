@@ -169,8 +169,8 @@ async fn get_progress(
     let (case, number) = verify_receipt(&call, &limiters, message.receipt.as_ref()).await?;
     call.record_read(case.id())?;
     let world = call.query.world();
-    let case = if case.balance(&world.catalogue).refundable > 0 { call.as_judged(case)? } else { case };
-    let displayed = cases::convert::case(&case, &world.catalogue, call.context.language);
+    let case = if case.balance(call.dated(&world)).refundable > 0 { call.as_judged(case)? } else { case };
+    let displayed = cases::convert::case(&case, call.dated(&world), call.context.language);
     let office = world.directory.serving(case.applicant_office()).cloned().unwrap_or_default();
     let issuer = world.directory.office(case.issuing_office());
     let issuer = issuer.filter(|issuer| case.is_open() && issuer.code != office.code);
@@ -182,7 +182,7 @@ async fn get_progress(
     };
     Ok(v1::GetProgressResponse {
         term_unverified: displayed.term_unverified,
-        downloadable: results::files(&case, &world.catalogue).is_ok(),
+        downloadable: results::files(&case, call.dated(&world)).is_ok(),
         history: history(&case),
         office_days,
         meta,

@@ -13,7 +13,7 @@ use crate::{
 };
 use okno_domain::{
     case::{Case, Command},
-    catalogue::Catalogue,
+    catalogue::Dated,
     file::FileRef,
     level,
     queue::{GuestCommand, Reply},
@@ -33,7 +33,7 @@ const RESULT_BYTES_MAX: u64 = 15 << 20;
 const TYPED_MAX: usize = 40;
 
 /// Returns the files that an applicant may download.
-pub(super) fn files<'a>(case: &'a Case, catalogue: &Catalogue) -> Result<Vec<&'a FileRef>> {
+pub(super) fn files<'a>(case: &'a Case, catalogue: Dated<'_>) -> Result<Vec<&'a FileRef>> {
     let files = case.electronic_result(catalogue).map_err(Failure::Refused)?;
     let fits = files.iter().map(|file| file.size).sum::<u64>() <= RESULT_BYTES_MAX;
     if fits && catalogue.sends_codes() {
@@ -54,7 +54,7 @@ async fn admit(
     call.read_barrier(None).await?;
     let (case, _) = verify_receipt(call, limiters, receipt).await?;
     call.require_level(level::RULES).await?;
-    files(&case, &call.query.world().catalogue)?;
+    files(&case, call.dated(&call.query.world()))?;
     case.party_by_phone(phone).map_err(Failure::Refused)?;
     Ok(case)
 }
@@ -104,7 +104,7 @@ pub(super) async fn download(
         ));
     }
     // Nothing counts as handed out before it has been read.
-    let files = files(&case, &call.query.world().catalogue)?;
+    let files = files(&case, call.dated(&call.query.world()))?;
     let archive = archive(&call.node, &files).await?;
     let files =
         files.iter().map(|file| file.id).filter(|_| call.platform.level() >= level::LEDGERS).collect();

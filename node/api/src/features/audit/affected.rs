@@ -86,8 +86,10 @@ impl Inquiry {
     fn people_of(&self, id: &str, reach: &Reach) -> Result<Vec<v1::AffectedPerson>> {
         let Some(case) = self.case(id)? else { return Ok(Vec::new()) };
         let (language, world) = (self.language, self.backend.query.world());
-        let roles =
-            case.service(&world.catalogue).map(|service| service.details.roles.clone()).unwrap_or_default();
+        let roles = case
+            .service(self.backend.dated(&world))
+            .map(|service| service.details.roles.clone())
+            .unwrap_or_default();
         let row = |party: &Applicant, role: &str| {
             let contact = party.contact();
             v1::AffectedPerson {

@@ -17,7 +17,7 @@ use crate::{
 use okno_domain::case::ledger::{List, Topic};
 use okno_domain::{
     case::{Case, Command, Step, StepKind, authority::AuthorityAction, automation::ResultFile},
-    catalogue::Catalogue,
+    catalogue::Dated,
     directory::{Person, Role},
     file::FileId,
     refusal::{ACCESS_DENIED, SET_UNKNOWN, refuse},
@@ -44,7 +44,7 @@ fn staff_member(call: &Call) -> Result<Person> {
         .ok_or_else(|| Failure::Refused(refuse(ACCESS_DENIED)))
 }
 
-fn is_visible(case: &Case, person: &Person, catalogue: &Catalogue) -> bool {
+fn is_visible(case: &Case, person: &Person, catalogue: Dated<'_>) -> bool {
     case.is_with(person, catalogue) && !case.restrictions().is_blocked()
 }
 
@@ -58,14 +58,15 @@ pub(crate) fn is_staff(call: &Call) -> bool {
 /// Returns the files of a case's set, or none unless the set is with the caller's authority.
 pub(crate) fn set_files(call: &Call, case: &str) -> Result<Vec<FileId>> {
     let id = case_ref(case)?.id;
-    let (person, catalogue) = (staff_member(call)?, call.query.world().catalogue.clone());
+    let (person, world) = (staff_member(call)?, call.query.world());
+    let catalogue = call.dated(&world);
     let found = call.blocking_read(|| call.query.case(&id))?.map(|read| read.value);
-    let visible = found.filter(|case| is_visible(case, &person, &catalogue));
-    Ok(visible.and_then(|case| Some(case.sent_set(case.service(&catalogue)?).files())).unwrap_or_default())
+    let visible = found.filter(|case| is_visible(case, &person, catalogue));
+    Ok(visible.and_then(|case| Some(case.sent_set(case.service(catalogue)?).files())).unwrap_or_default())
 }
 
 /// Returns the obligations without the applicant's sums and requests.
-fn papers_of(case: &Case, catalogue: &Catalogue) -> Option<v1::Obligations> {
+fn papers_of(case: &Case, catalogue: Dated<'_>) -> Option<v1::Obligations> {
     let v1::Obligations { papers, recalled, correcting, suspension_ground, needed, .. } =
         super::cases::obligations::with_papers(case, catalogue)?;
     Some(v1::Obligations { papers, recalled, correcting, suspension_ground, needed, ..Default::default() })
@@ -74,10 +75,10 @@ fn papers_of(case: &Case, catalogue: &Catalogue) -> Option<v1::Obligations> {
 fn convert(backend: &Backend, case: &Case, language: Language) -> v1::AuthoritySet {
     let world = backend.query.world();
     let office = world.directory.office(&case.head().office).cloned().unwrap_or_default();
-    let (service, sent) = (case.service(&world.catalogue), case.sending_step());
+    let (service, sent) = (case.service(backend.dated(&world)), case.sending_step());
     let due = case.head().due.as_ref().filter(|_| case.state().term_runs());
     v1::AuthoritySet {
-        case: Some(v1::CaseSummary { obligations: papers_of(case, &world.catalogue), ..summary(case) }),
+        case: Some(v1::CaseSummary { obligations: papers_of(case, backend.dated(&world)), ..summary(case) }),
         remark: case.note(Topic::Recall).or(case.note(Topic::Misprint)).unwrap_or_default().to_owned(),
         service_name: service.map_or("", |service| service.name.of(language == Language::English)).to_owned(),
         office_name: office.name,
@@ -108,29 +109,35 @@ async fn list(
     let call = call.read_barrier(message.read.as_ref()).await?;
     let person = staff_member(&call)?;
     call.record_read(&format!("list authority={}", person.position.authority))?;
-    let (meta, catalogue) = (call.read_meta(), call.query.world().catalogue.clone());
+    let (meta, world) = (call.read_meta(), call.query.world());
+    let catalogue = call.dated(&world);
     let (mut cases, next) = match message.number.trim() {
         "" if is_indexed => call.blocking_read(|| {
-            call.query.snapshot()?.indexed_sets(&person, &catalogue, after.as_ref(), page.size)
+            call.query.snapshot()?.indexed_sets(&person, catalogue, after.as_ref(), page.size)
         })?,
         "" => call.blocking_read(|| {
-            call.query.snapshot()?.authority_sets(&person, &catalogue, after.as_ref(), page.size)
+            call.query.snapshot()?.authority_sets(&person, catalogue, after.as_ref(), page.size)
         })?,
         number => (call.cases_by_any_number(number)?, None),
     };
-    cases.retain(|case| is_visible(case, &person, &catalogue));
-    let authority = catalogue.authority(&person.position.authority);
-    let (mut recalled, filter) =
-        (Vec::new(), CaseFilter::Applicant(List::Recalled.key(&person.position.authority)));
-    if after.is_none() && message.number.trim().is_empty() {
-        recalled = call.blocking_read(|| call.query.list_cases(&filter, None, PAGE.1 as usize))?.cases;
-    }
-    recalled.retain(|read| {
-        !read.value.is_blocked()
-            && read.value.service(&catalogue).is_some_and(|service| person.receives(service))
-    });
+    cases.retain(|case| is_visible(case, &person, catalogue));
+    let authority = world.catalogue.authority(&person.position.authority);
+    let listed = |list: List| {
+        let filter = CaseFilter::Applicant(list.key(&person.position.authority));
+        let is_first_page = after.is_none() && message.number.trim().is_empty();
+        let found = if is_first_page {
+            call.blocking_read(|| call.query.list_cases(&filter, None, PAGE.1 as usize))?.cases
+        } else {
+            Vec::new()
+        };
+        let own = found.iter().map(|read| &read.value).filter(|case| {
+            !case.is_blocked() && case.service(catalogue).is_some_and(|service| person.receives(service))
+        });
+        Ok::<_, Failure>(own.map(|case| convert(&call, case, call.context.language)).collect())
+    };
     Ok(v1::ListAuthoritySetsResponse {
-        recalled: recalled.iter().map(|read| convert(&call, &read.value, call.context.language)).collect(),
+        recalled: listed(List::Recalled)?,
+        to_issue: listed(List::ToIssue)?,
         meta,
         sets: cases.iter().map(|case| convert(&call, case, call.context.language)).collect(),
         next_page_token: next.map(|next| call.next_page(order, &cursor_bytes(&next))).unwrap_or_default(),
@@ -145,17 +152,19 @@ async fn get(call: NodeRead, message: v1::GetAuthoritySetRequest) -> Result<v1::
     let id = case_ref(&message.case_id)?.id;
     let call = call.read_barrier(message.read.as_ref()).await?;
     let person = staff_member(&call)?;
-    let (meta, catalogue) = (call.read_meta(), call.query.world().catalogue.clone());
+    let (meta, world) = (call.read_meta(), call.query.world());
+    let catalogue = call.dated(&world);
     let found = call.blocking_read(|| call.query.case(&id))?.map(|read| read.value);
-    let visible = found.as_ref().filter(|case| is_visible(case, &person, &catalogue));
-    let Some((case, service)) = visible.and_then(|case| Some((case, case.service(&catalogue)?))) else {
+    let visible = found.as_ref().filter(|case| is_visible(case, &person, catalogue));
+    let Some((case, service)) = visible.and_then(|case| Some((case, case.service(catalogue)?))) else {
         call.record_denial("CASE_UNKNOWN");
         return Err(Failure::Refused(refuse(SET_UNKNOWN)));
     };
     call.record_read(&id)?;
     let (documents, steps) = (case.sent_set(service).documents, case.next_steps());
     let actions = [
-        (v1::AuthorityAction::Receive, case.set_receipt().is_none()),
+        (v1::AuthorityAction::Receive, case.set_receipt().is_none() && case.is_at_authority()),
+        (v1::AuthorityAction::Issue, steps.contains(&StepKind::Issue)),
         (v1::AuthorityAction::Result, steps.contains(&StepKind::ReceiveResult)),
         (v1::AuthorityAction::Refusal, steps.contains(&StepKind::ReceiveRefusal)),
         (
@@ -172,7 +181,7 @@ async fn get(call: NodeRead, message: v1::GetAuthoritySetRequest) -> Result<v1::
     ];
     let (mut answers_json, mut form_json) = (String::new(), String::new());
     if let Some((edition, answers)) = call.case_answers(case)?
-        && let Some(asked) = catalogue.edition(&case.head().service, edition.number)
+        && let Some(asked) = world.catalogue.edition(&case.head().service, edition.number)
         && asked.details.form.is_some()
     {
         answers_json = serde_json::Value::Object(answers).to_string();
@@ -192,7 +201,7 @@ async fn get(call: NodeRead, message: v1::GetAuthoritySetRequest) -> Result<v1::
             .iter()
             .map(|one| set_document(case, one, service, call.context.language))
             .collect(),
-        incomplete_reason: case.incomplete_reason(&catalogue).to_owned(),
+        incomplete_reason: case.incomplete_reason(catalogue).to_owned(),
         actions: actions
             .into_iter()
             .filter(|(_, possible)| *possible)
@@ -234,6 +243,7 @@ async fn handle(
         v1::AuthorityAction::Suspend => {
             AuthorityAction::Suspend { ground: okno_domain::typed::code(&message.ground), needed: reason }
         }
+        v1::AuthorityAction::Issue => AuthorityAction::Issue { received_by: reason },
         v1::AuthorityAction::Return => AuthorityAction::Return { reason },
         v1::AuthorityAction::Result => AuthorityAction::Result { reference },
         v1::AuthorityAction::Refusal => AuthorityAction::Refusal { reason, reference },

@@ -130,7 +130,7 @@ impl Worker {
         let found = tokio::task::block_in_place(|| self.backend.query.case(&target.id))
             .map_err(|error| error.to_string())?;
         let Some(case) = found.map(|read| read.value) else { return Ok(()) };
-        let Some(task) = case.task(&self.backend.query.world().catalogue) else { return Ok(()) };
+        let Some(task) = case.task(self.backend.dated(&self.backend.query.world())) else { return Ok(()) };
         let group = task.group();
         let command = match task {
             Task::Accept => self.with_filling(&case, |filling| self.request(filling)).map(Command::Accept),
@@ -210,15 +210,21 @@ impl Worker {
         if self.backend.as_judged(filling.case.clone())?.has_claim(Standing::Disputed) {
             return Err(Halt::Officer("Этот платёж уже записан в другом деле: проверьте оплату".to_owned()));
         }
-        let (case, catalogue) = (filling.case, filling.catalogue);
-        let codes = case.service(catalogue).into_iter().flat_map(|service| service.details.result_kinds());
-        let kinds = Vec::from_iter(codes.filter_map(|code| case.requestable(code, catalogue).ok()));
+        let (case, catalogue) = (filling.case, filling.dated());
+        let (mut kinds, mut obstacle) = (Vec::new(), NO_MODULE.to_owned());
+        for code in case.service(catalogue).into_iter().flat_map(|service| service.details.result_kinds()) {
+            match case.requestable(code, catalogue) {
+                Ok(kind) => kinds.push(kind),
+                Err(refusal) if catalogue.data_kind(code).is_some() => obstacle = refusal.text_ru,
+                Err(_) => {}
+            }
+        }
         let ready =
             kinds.iter().find_map(|(_, kind)| Some((kind, kind.request(&BTreeMap::new(), filling).ok()?)));
         let (kind, fields) = ready.ok_or_else(|| {
             Halt::Officer(
                 match kinds.first().and_then(|(_, kind)| kind.request(&BTreeMap::new(), filling).err()) {
-                    None => NO_MODULE.to_owned(),
+                    None => obstacle,
                     Some(errors) => format!(
                         "Сведений заявления не хватает для запроса, или в них ошибка. {}",
                         errors.refusal().text_ru

@@ -122,7 +122,7 @@ impl Worker {
         text += STYLE;
         let head = [
             ("Дело", number.as_str()),
-            ("Услуга", case.service(&world.catalogue).map_or("", |service| &service.name.ru)),
+            ("Услуга", case.service(self.backend.dated(&world)).map_or("", |service| &service.name.ru)),
             ("МФЦ", world.directory.office(office).map_or("", |office| &office.name)),
             ("Запрос", request.map_or("", |request| &request.subject)),
             ("Получен", &moment(&world.directory, office, *at_ms)),

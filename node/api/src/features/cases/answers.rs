@@ -16,17 +16,16 @@ use okno_application::{
     Answers, Form, MAX_ANSWERS_BYTES, Problem, countries, parse_answers, refill, rules, validate,
 };
 use okno_domain::{
-    case::{AnswerNotes, Case, Command, Edition, FormAnswers, Refilled, Reply, State},
+    case::{AnswerNotes, Case, Command, Edition, FormAnswers, Refilled, Reply},
     catalogue::Service,
+    checked::Checked,
     entity::{EntityRef, Refusal},
-    exchange::Content,
+    exchange::{Content, sha256},
     kinds, level,
     people::Applicant,
-    refusal::{ANSWERS_INVALID, BODY_TOO_LARGE, EDITION_CHANGED, refuse},
-    time::local_date,
+    refusal::{ANSWERS_INVALID, ANSWERS_UNCORRECTED, BODY_TOO_LARGE, EDITION_CHANGED, refuse},
 };
 use okno_proto::v1;
-use okno_runtime::world::World;
 use std::collections::BTreeMap;
 
 /// The field that a problem of the whole answers is reported under.
@@ -77,12 +76,6 @@ fn no_form(language: Language) -> Refusal {
         .with(FIELD, language.t("у этой услуги нет формы заявления", "this service has no application form"))
 }
 
-/// Returns the edition of a service that is in force today at an office.
-fn in_force<'a>(world: &'a World, office: &str, service: &str, now_ms: i64) -> Option<&'a Service> {
-    let offset = world.directory.office(office).map_or(0, |office| office.utc_offset_minutes);
-    world.catalogue.service_on(service, local_date(now_ms, offset))
-}
-
 /// Refuses if the caller named an edition, and it is not that of `service`.
 fn expect_edition(service: &Service, named: u32) -> Result<(), Refusal> {
     let own = service.details.edition;
@@ -108,15 +101,17 @@ fn party_value(party: &Applicant, source: &str) -> Option<String> {
 }
 
 impl Backend {
-    /// Returns a case's answers as they must be once its first party is `after`, or `None` if they need no change.
-    pub(super) fn refilled(&self, case: &Case, after: &Applicant) -> Result<Option<Box<Refilled>>> {
+    /// Returns a case's answers as they must be once its first party is `after`, if they need a change. They are unknown if their form is
+    /// missing, or does not take the corrected details.
+    pub(super) fn refilled(&self, case: &Case, after: &Applicant) -> Result<Checked<Box<Refilled>>> {
+        let unknown = || Checked::Unknown(refuse(ANSWERS_UNCORRECTED));
         let (Some(before), Some(stored)) = (case.applicants().next(), case.answers()) else {
-            return Ok(None);
+            return Ok(Checked::No);
         };
         let world = self.query.world();
         let service = world.catalogue.edition(&case.head().service, stored.edition.number);
         let (Some(service), Some((_, answers))) = (service, self.case_answers(case)?) else {
-            return Ok(None);
+            return Ok(unknown());
         };
         let form = self.service_form(service)?;
         let (old, new) = (|fill: &str| party_value(before, fill), |fill: &str| party_value(after, fill));
@@ -127,11 +122,24 @@ impl Backend {
             refilled = validate(&form, &refill(&form, answers.clone(), &old, &kept));
         }
         if refilled.answers == answers {
-            return Ok(None);
+            return Ok(Checked::No);
         }
         let json = serde_json::Value::Object(refilled.answers).to_string();
-        let judged = self.judge(Some(service), &json, 0, Language::Russian)?.ok().flatten();
-        Ok(judged.map(|answers| Box::new(Refilled { replaces: stored.body.sha256, answers })))
+        Ok(match self.judge(Some(service), &json, 0, Language::Russian)? {
+            Ok(Some(answers)) => Checked::Yes(Box::new(Refilled { replaces: stored.body.sha256, answers })),
+            Ok(None) | Err(_) => unknown(),
+        })
+    }
+
+    /// Returns a case's own answers, if `json` gives the same ones under the edition that they were given for.
+    pub(super) fn same_answers(&self, case: &Case, json: &str) -> Result<Option<FormAnswers>> {
+        let Some(stored) = case.answers() else { return Ok(None) };
+        let world = self.query.world();
+        let service = world.catalogue.edition(&case.head().service, stored.edition.number);
+        Ok(match self.judge(service, json, 0, Language::Russian)? {
+            Ok(Some(answers)) if sha256(&answers.json.0) == stored.body.sha256 => Some(answers),
+            Ok(_) | Err(_) => None,
+        })
     }
 
     /// Validates and normalizes answers to the form of `service`. Without a service, the case itself will name the
@@ -210,7 +218,7 @@ impl Call {
         }
         self.read_barrier(None).await?;
         let world = self.query.world();
-        match in_force(&world, office, service, self.platform.now_ms()) {
+        match self.dated(&world).in_force(office, service) {
             Some(service) if is_blank => Ok(expect_edition(service, edition).map(|()| None)),
             service => self.judge(service, json, edition, self.context.language),
         }
@@ -257,12 +265,7 @@ pub(super) async fn put(call: WriteCall, message: v1::PutAnswersRequest) -> Resu
     if outside_rights(call.caller(), &world.directory).is_some() {
         call.check_case(&case.as_ref().ok_or_else(crate::lookup::case_unknown)?.value)?;
     }
-    // A draft follows the edition in force, and an accepted case its own.
-    let service = case.as_ref().and_then(|read| {
-        let (case, head) = (&read.value, read.value.head());
-        let newest = in_force(&world, &head.office, &head.service, call.platform.now_ms());
-        newest.filter(|_| case.state() == State::Draft).or_else(|| case.service(&world.catalogue))
-    });
+    let service = case.as_ref().and_then(|read| read.value.service(call.dated(&world)));
     let verdict = call.judge(service, &message.answers_json, message.edition, call.context.language)?;
     let verdict = verdict.and_then(|answers| answers.ok_or_else(|| no_form(call.context.language)));
     let reason = okno_domain::typed::line(&message.reason);

@@ -15,7 +15,7 @@ use okno_domain::{
         Case, Command, Details, DocumentForm, DocumentHandling, Lifecycle, LinkAnswer, Opening, Outcome,
         Stamp, Step, StepKind, import::Imported, inbox::ReviewResult,
     },
-    catalogue::{Catalogue, Deadline},
+    catalogue::{Dated, Deadline},
     typed,
 };
 use okno_proto::v1;
@@ -143,7 +143,7 @@ pub fn stamp_actor(stamp: &Stamp) -> Option<v1::Actor> {
 }
 
 /// Converts a whole case. The service name, the fee and the grounds are taken from its edition of the service.
-pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case {
+pub fn case(case: &Case, catalogue: Dated<'_>, language: Language) -> v1::Case {
     let root = case.head();
     let service = case.service(catalogue);
     let facts = derived(case);
@@ -302,6 +302,7 @@ fn document(case: &Case, document: &okno_domain::case::Document) -> v1::Document
     v1::Document {
         number: document.number,
         superseded: case.is_superseded(document),
+        unnamed: case.is_unnamed(document),
         kind: document.effective_kind().to_owned(),
         form: to_wire(&document.form),
         sheets: document.sheets,

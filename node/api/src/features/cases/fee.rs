@@ -86,8 +86,12 @@ pub(super) async fn settle_dispute(
 }
 
 impl Backend {
-    /// Returns a case's disputed payments, each with the cases that hold it now.
-    pub(super) fn disputes(&self, case: &Case) -> Result<Vec<v1::PaymentDispute>> {
+    /// Returns a case's disputed payments, each with those of the cases that hold it now which the reader may see.
+    pub(super) fn disputes(
+        &self,
+        case: &Case,
+        is_visible: impl Fn(&Case) -> bool,
+    ) -> Result<Vec<v1::PaymentDispute>> {
         if !case.has_claim(Standing::Disputed) {
             return Ok(Vec::new());
         }
@@ -96,8 +100,9 @@ impl Backend {
             case.payments().into_iter().filter(|one| case.claim_on(one).standing == Standing::Disputed);
         let dispute = |payment: Payment| {
             let numbers = case
-                .rivals(&payment, &others, &world.catalogue)
+                .rivals(&payment, &others, self.dated(&world))
                 .into_iter()
+                .filter(|one| !one.is_blocked() && is_visible(one))
                 .filter_map(|one| one.head().public_number());
             v1::PaymentDispute {
                 case_numbers: numbers.map(|number| number.to_string()).collect(),

@@ -20,6 +20,7 @@ use okno_domain::{
             rehearsal::{self, Cases, Order, Rehearsal, Stop},
         },
     },
+    catalogue::Dated,
     entity::{Context, Entity, EntityRef, Fence, Kind, Origin},
     exchange::sha256,
     level,
@@ -27,7 +28,7 @@ use okno_domain::{
     registry::{AnyCommand, AnyReply},
 };
 use okno_proto::v1;
-use okno_runtime::{CallResult, Cause};
+use okno_runtime::{CallResult, Cause, personal::Personal, world::World};
 use std::{
     panic::{AssertUnwindSafe, catch_unwind},
     time::Instant,
@@ -58,6 +59,11 @@ impl Cases for Backend {
 }
 
 impl Backend {
+    /// Returns the catalogue as it stands now.
+    pub(crate) fn dated<'a>(&self, world: &'a World) -> Dated<'a> {
+        world.at(self.wall_ms())
+    }
+
     /// Returns the other cases of a case's batch.
     pub(crate) fn batch_beside(&self, case: &Case) -> Result<Vec<Case>> {
         if case.head().details.batch.is_empty() {
@@ -72,7 +78,7 @@ impl Backend {
             return Ok(case);
         }
         let claimants = self.claimants(&case)?;
-        Ok(case.as_judged(&claimants, &self.query.world().catalogue))
+        Ok(case.as_judged(&claimants, self.dated(&self.query.world())))
     }
 
     /// Returns true if verdicts can be stored. An offline office leaves its claims to the cluster.
@@ -91,7 +97,7 @@ impl Backend {
         self.catch_up(deadline).await?;
         let case = self.case(id)?;
         let claimants = self.claimants(&case)?;
-        let reclaims = case.plan_reclaims(&claimants, &self.query.world().catalogue);
+        let reclaims = case.plan_reclaims(&claimants, self.dated(&self.query.world()));
         if reclaims.is_empty() {
             return self.store_verdicts(&case, &claimants, request_id, deadline).await;
         }
@@ -120,7 +126,7 @@ impl Backend {
         request_id: Uuid,
         deadline: Instant,
     ) -> Result<(Reply, u64)> {
-        let mut plan = case.plan_verdicts(claimants, &self.query.world().catalogue);
+        let mut plan = case.plan_verdicts(claimants, self.dated(&self.query.world()));
         let (id, verdicts) = plan.pop().ok_or_else(unexpected_reply)?;
         for (other, command) in plan {
             self.send_as_node(&other, command, self.query.request_id(), deadline).await?;
@@ -135,11 +141,22 @@ impl Backend {
         request_id: Uuid,
         deadline: Instant,
     ) -> Result<(Reply, u64)> {
+        match self.send_for_node(case_ref(id)?, AnyCommand::Case(command), request_id, deadline).await? {
+            (AnyReply::Case(reply), index) => Ok((reply, index)),
+            _ => Err(unexpected_reply()),
+        }
+    }
+
+    async fn send_for_node(
+        &self,
+        target: EntityRef,
+        command: AnyCommand,
+        request_id: Uuid,
+        deadline: Instant,
+    ) -> Result<(AnyReply, u64)> {
         let origin = Origin { principal: rehearsal::node(), workstation: String::new() };
-        match self.send_internal(origin, request_id, case_ref(id)?, AnyCommand::Case(command), deadline).await
-        {
-            CallResult::Done { reply: AnyReply::Case(reply), index } => Ok((reply, index)),
-            CallResult::Done { .. } => Err(unexpected_reply()),
+        match self.send_internal(origin, request_id, target, command, deadline).await {
+            CallResult::Done { reply, index } => Ok((reply, index)),
             CallResult::Refused(refusal) => Err(Failure::Refused(refusal)),
             CallResult::NotApplied { reason, retry_after_ms } => {
                 Err(crate::backend::not_applied(reason, retry_after_ms))
@@ -208,6 +225,24 @@ impl Backend {
         })
     }
 
+    /// Gives the complaints that outlive a case the keys by which their people find them.
+    pub(crate) async fn prepare_erasure(&self, id: &str, deadline: Instant) -> Result<()> {
+        let case = self.case(id)?;
+        let commands = self.blocking_read(|| {
+            let (snapshot, world) = (self.query.snapshot()?, self.query.world());
+            let in_time = || Instant::now() < deadline;
+            Personal { snapshot: &snapshot, world: &world, level: self.platform.level(), in_time: &in_time }
+                .keys_for_complaints(&case)
+        })?;
+        let commands = commands.ok_or_else(|| {
+            Failure::exhausted("OVERLOADED", "the case's complaints were not found in time")
+        })?;
+        for (complaint, command) in commands {
+            self.send_for_node(complaint, command, self.query.request_id(), deadline).await?;
+        }
+        Ok(())
+    }
+
     /// Does what a task's command implies. The task then sends the command itself.
     pub(crate) async fn prepare_for_task(
         &self,
@@ -216,6 +251,12 @@ impl Backend {
         command: &Command,
         deadline: Instant,
     ) -> Result<()> {
+        if matches!(command, Command::Erase(_)) {
+            return self.prepare_erasure(id, deadline).await;
+        }
+        if !command.is_rehearsed() {
+            return Ok(());
+        }
         self.catch_up(deadline).await?;
         let mut orders =
             self.rehearse(origin, || Ok(vec![(id.to_owned(), command.clone())]), deadline).await?;
@@ -306,10 +347,17 @@ impl WriteCall {
                 self.judge_payments(id, request_id, self.context.deadline).await.map_err(unknown)?;
             (verdict, self.write_meta(index))
         } else {
-            let catalogue = &self.query.world().catalogue;
+            let world = self.query.world();
             // A verdict that is not stored only warns.
             let is_disputed = self.as_judged(case.clone()).map_err(unknown)?.has_claim(Standing::Disputed);
-            (Reply::Judged { fee: case.fee(catalogue), paid_kopecks: case.paid_kopecks(), is_disputed }, meta)
+            (
+                Reply::Judged {
+                    fee: case.fee(self.dated(&world)),
+                    paid_kopecks: case.paid_kopecks(),
+                    is_disputed,
+                },
+                meta,
+            )
         };
         match reply {
             Reply::Submitted { state, documents, mut warnings } => {

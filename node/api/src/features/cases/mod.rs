@@ -11,6 +11,7 @@ mod own;
 pub(crate) mod papers;
 pub(crate) mod people;
 mod plans;
+mod results;
 mod submit;
 
 use crate::{
@@ -25,6 +26,7 @@ use crate::{
 };
 use okno_domain::{
     case::{Advanced, Case, Command, Opening, Reply},
+    checked::Checked,
     entity::{EntityRef, Kind},
     ids::case_id,
     level,
@@ -68,10 +70,15 @@ impl Backend {
             .map(|case| case.complete_correction(&mut applicants, &ids))
             .unwrap_or_default();
         warnings.extend(people::doubts(&applicants));
-        let refilled = match (case, applicants.first()) {
-            (Some(case), Some(first)) => self.refilled(case, first)?,
-            _ => None,
-        };
+        let refilled =
+            match case.zip(applicants.first()).map(|(case, first)| self.refilled(case, first)).transpose()? {
+                Some(Checked::Yes(refilled)) => Some(refilled),
+                Some(Checked::No) | None => None,
+                Some(Checked::Unknown(why)) => {
+                    warnings.push(why.reason);
+                    None
+                }
+            };
         Ok((Command::CorrectApplicants { applicants, reason: message.reason, refilled, ids }, warnings))
     }
 
@@ -148,6 +155,9 @@ pub fn routes(routes: &mut Routes) {
         .unary(list_internal_requests)
         .write(fee::cancel_refund)
         .write(fee::settle_dispute)
+        .write(results::name)
+        .write(results::confirm_delivery)
+        .write(results::waive_request)
         .write(plans::move_case)
         .write(papers::move_papers)
         .write(papers::recall)
@@ -261,7 +271,7 @@ async fn get_case(call: ReadCall, message: v1::GetCaseRequest) -> Result<v1::Get
         call.check_case(&case.value)?;
     }
     call.record_read(&target.id)?;
-    let mut whole = convert::case(&case.value, &call.query.world().catalogue, call.context.language);
+    let mut whole = convert::case(&case.value, call.dated(&call.query.world()), call.context.language);
     // An older node would ignore a party's id, and hand out every copy.
     if call.platform.level() >= level::PARTIES {
         whole.parties = convert::parties(&case.value);
@@ -272,7 +282,7 @@ async fn get_case(call: ReadCall, message: v1::GetCaseRequest) -> Result<v1::Get
         None => {
             if let Some(ledger) = &mut whole.ledger {
                 let (others, scope) = (call.batch_beside(&case.value)?, call.scope()?);
-                ledger.disputes = call.disputes(&case.value)?;
+                ledger.disputes = call.disputes(&case.value, |one| scope.covers_case(one))?;
                 ledger.batch =
                     others.iter().filter(|one| scope.covers_case(one)).map(convert::summary).collect();
             }

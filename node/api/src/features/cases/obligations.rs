@@ -7,11 +7,11 @@ use okno_domain::case::{
 };
 use okno_domain::{
     case::{Case, FeeStatus},
-    catalogue::{Catalogue, DocumentKind},
+    catalogue::{Dated, DocumentKind},
 };
 use okno_proto::v1;
 
-pub(crate) fn obligations(case: &Case, catalogue: &Catalogue) -> Option<v1::Obligations> {
+pub(crate) fn obligations(case: &Case, catalogue: Dated<'_>) -> Option<v1::Obligations> {
     let service = case.service(catalogue)?;
     let (needs, missing) = (case.requirements(service), case.owed_documents(service));
     let named = |kind: &&DocumentKind| v1::Ground {
@@ -25,6 +25,11 @@ pub(crate) fn obligations(case: &Case, catalogue: &Catalogue) -> Option<v1::Obli
     } else {
         None
     };
+    let owed = if case.is_open() { case.owed_requests(catalogue) } else { Vec::new() };
+    let unsendable = owed.iter().filter(|one| one.obstacle.is_some()).map(|one| v1::Ground {
+        code: one.kind.code.clone(),
+        name: Some(v1::Text { ru: one.kind.title.ru.clone(), en: one.kind.title.en.clone() }),
+    });
     let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
     Some(v1::Obligations {
         missing_documents: missing.iter().map(named).collect(),
@@ -33,7 +38,8 @@ pub(crate) fn obligations(case: &Case, catalogue: &Catalogue) -> Option<v1::Obli
         refundable_kopecks: balance.refundable,
         payer: count(needs.payer + 1),
         in_person: needs.is_collected_in_person(service.representative),
-        awaited_requests: if case.is_open() { case.awaited_requests(catalogue) } else { Vec::new() },
+        awaited_requests: owed.iter().map(|one| one.kind.code.clone()).collect(),
+        unsendable_requests: unsendable.collect(),
         copies_left: count(case.copies_left()),
         correctable: case.is_correctable(),
         papers: Vec::new(),
@@ -44,11 +50,11 @@ pub(crate) fn obligations(case: &Case, catalogue: &Catalogue) -> Option<v1::Obli
     })
 }
 
-pub(crate) fn with_papers(case: &Case, catalogue: &Catalogue) -> Option<v1::Obligations> {
+pub(crate) fn with_papers(case: &Case, catalogue: Dated<'_>) -> Option<v1::Obligations> {
     Some(v1::Obligations { papers: super::papers::papers(case, catalogue), ..obligations(case, catalogue)? })
 }
 
-pub(super) fn ledger(case: &Case, catalogue: &Catalogue) -> v1::CaseLedger {
+pub(super) fn ledger(case: &Case, catalogue: Dated<'_>) -> v1::CaseLedger {
     let (balance, ledger) = (case.balance(catalogue), case.ledger());
     let payments = case.payments().into_iter().map(|one| v1::CasePayment {
         reference: one.reference,

@@ -17,7 +17,7 @@ use okno_domain::{
             custody::{Cause, Holder, Item},
         },
     },
-    catalogue::Catalogue,
+    catalogue::Dated,
     typed,
 };
 use okno_proto::v1::{self, PaperHolder};
@@ -33,7 +33,7 @@ const HOLDERS: [(PaperHolder, Holder); 5] = [
     (PaperHolder::Lost, Holder::Lost),
 ];
 
-pub(crate) fn name(case: &Case, item: Item, catalogue: &Catalogue) -> String {
+pub(crate) fn name(case: &Case, item: Item, catalogue: Dated<'_>) -> String {
     match case.document_of(item) {
         Some(document) => case.document_name(document, catalogue),
         None if case.complex_status() == okno_domain::case::complex::Status::Refused => {
@@ -43,7 +43,7 @@ pub(crate) fn name(case: &Case, item: Item, catalogue: &Catalogue) -> String {
     }
 }
 
-pub(super) fn papers(case: &Case, catalogue: &Catalogue) -> Vec<v1::Paper> {
+pub(super) fn papers(case: &Case, catalogue: Dated<'_>) -> Vec<v1::Paper> {
     let paper = |(item, holder): (Item, Holder)| {
         let known =
             HOLDERS.iter().find(|(_, own)| *own == holder).map_or(PaperHolder::Unknown, |(wire, _)| *wire);
@@ -107,6 +107,19 @@ pub(crate) fn describe(entry: &Entry, language: Language) -> EventText {
                 }
             },
             claim.reference.clone(),
+        ),
+        Entry::Decided(decided) => (
+            "result_named",
+            ("С решением выдаются документы", "the decision leaves with the documents"),
+            match &decided.documents[..] {
+                [] => "—".to_owned(),
+                numbers => Vec::from_iter(numbers.iter().map(u32::to_string)).join(", "),
+            },
+        ),
+        Entry::Waived { kind, reason } => (
+            "request_waived",
+            ("Обязательный запрос снят", "a required request is waived"),
+            format!("{kind}: {reason}"),
         ),
         Entry::Claims(_) => {
             return event_text(
@@ -214,7 +227,7 @@ pub(super) async fn list(
         call.query.world(),
     );
     let cases = found.cases.iter().map(|read| v1::CaseSummary {
-        obligations: with_papers(&read.value, &world.catalogue),
+        obligations: with_papers(&read.value, call.dated(&world)),
         ..summary(&read.value)
     });
     Ok(v1::ListPaperWorkResponse {

@@ -78,7 +78,7 @@ pub(super) async fn move_case(call: NodeWrite, message: v1::MoveCaseRequest) -> 
         .map_err(|_| Failure::field("draft_id", "ожидается UUID черновика", "expected the draft's UUID"))?;
     let plan = || {
         let (old, draft) = (call.own_case(&message.case_id)?, call.own_case(&message.draft_id)?);
-        old.plan_move(&draft, &call.query.world().catalogue).map_err(Failure::Refused)
+        old.plan_move(&draft, call.dated(&call.query.world())).map_err(Failure::Refused)
     };
     match call.run_plan(&message.draft_id, plan).await? {
         (Reply::Judged { paid_kopecks, .. }, meta) => Ok(v1::MoveCaseResponse { meta, paid_kopecks }),

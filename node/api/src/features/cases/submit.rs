@@ -13,6 +13,7 @@ use okno_application::limits::{BATCH_MAX, CODE_MAX};
 use okno_domain::{
     case::{
         Case, Command, Opening, Reply, State, Step,
+        ledger::rehearsal::Cases as _,
         submit::{Submission, SubmittedDocument},
     },
     entity::{Entity, EntityRef, Kind, Principal},
@@ -96,7 +97,7 @@ impl WriteCall {
         }
         let case = stored.map_or_else(|| Case::empty(&target.id), |read| read.value);
         let (commands, documents) = case
-            .plan(submission, &self.request.principal, &self.query.world().catalogue)
+            .plan(submission, &self.request.principal, self.dated(&self.query.world()))
             .map_err(Failure::Refused)?;
         let (mut warnings, mut meta) = (Vec::new(), None);
         for (at, command) in (0..).zip(commands.clone()) {
@@ -135,10 +136,19 @@ pub(super) async fn submit(
     let documents = call.submitted_documents(message.documents).await?;
     let record = message.fee.map(|fee| fee::record_from(&call, &fee));
     call.ensure_key().await;
-    let verdict = call.judge_opening((&opening.office, &opening.service), &json, edition).await?;
+    let mut verdict = call.judge_opening((&opening.office, &opening.service), &json, edition).await?;
     if !message.case_id.is_empty() {
         call.read_barrier(None).await?;
         call.unchecked_case(&target.id)?;
+    }
+    // A case that is only compared keeps its answers, whatever a later edition asks for.
+    if !json.trim().is_empty() {
+        let case = call.case(&target.id)?;
+        if (message.keep_existing || case.state() != State::Draft)
+            && let Some(same) = call.same_answers(&case, &json)?
+        {
+            verdict = Ok(Some(same));
+        }
     }
 
     let applicants = opening.applicants.clone();

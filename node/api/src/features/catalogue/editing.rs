@@ -23,6 +23,9 @@ use okno_runtime::world::World;
 use prost::Message;
 use std::{sync::Arc, time::Instant};
 
+/// The number of warnings in the reply to a load.
+const WARNINGS_MAX: usize = 20;
+
 /// The number of cases that are examined between two looks at the clock.
 const CASES_PAGE: usize = 200;
 
@@ -120,7 +123,22 @@ pub(super) async fn load_catalogue(
     }
     let Loaded { meta, version, changed, unchanged } = submit(&call, Command::Load(load)).await?;
     let hindered_bookings = call.hindered_after(meta.as_ref(), BookingScope::AllOffices).await;
-    Ok(v1::LoadCatalogueResponse { meta, version, changed, unchanged, hindered_bookings })
+    let (world, language) = (call.query.world(), call.context.language);
+    let barred = world.catalogue.barred_requests().into_iter().take(WARNINGS_MAX).map(|(service, kind)| {
+        let what = language.t(
+            "требует запроса, которого нет в соглашении с ведомством",
+            "requires a request that its authority's agreement does not allow",
+        );
+        format!("{} {what}: {kind}", service.code)
+    });
+    Ok(v1::LoadCatalogueResponse {
+        meta,
+        version,
+        changed,
+        unchanged,
+        hindered_bookings,
+        warnings: barred.collect(),
+    })
 }
 
 pub(super) async fn publish_services(

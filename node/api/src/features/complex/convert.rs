@@ -12,8 +12,8 @@ use okno_domain::case::{
     Case,
     complex::{self, Change, Predecessor, Status},
 };
+use okno_domain::catalogue::Dated;
 use okno_proto::v1;
-use okno_runtime::world::World;
 use okno_templates::{complex as form, data};
 
 fn case_number(cases: &[Case], id: &str) -> Option<String> {
@@ -57,11 +57,11 @@ pub fn request(cases: &[Case]) -> Option<v1::ComplexRequest> {
 }
 
 /// Returns the receipt's data without the fields that are known only at print time.
-pub fn receipt(cases: &[Case], world: &World) -> Option<form::Receipt> {
+pub fn receipt(cases: &[Case], world: Dated<'_>) -> Option<form::Receipt> {
     let line = |case: &Case| {
         let awaited = case.predecessors().iter().filter(|_| case.links().waived.is_none());
         form::Case {
-            case: sheets::case(case, &world.catalogue, &world.directory),
+            case: sheets::case(case, world, world.directory),
             after: awaited.filter_map(|one| case_number(cases, &one.case)).collect(),
             withdrawn: case.complex_status() == Status::Withdrawn,
         }

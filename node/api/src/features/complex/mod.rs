@@ -99,7 +99,7 @@ async fn render_receipt(
         call.record_read(one.id())?;
     }
     let refused = |russian, english| Failure::Refused(not_due(russian, english));
-    let mut receipt = convert::receipt(&cases, &world)
+    let mut receipt = convert::receipt(&cases, call.dated(&world))
         .ok_or_else(|| refused("Дело не входит в комплексный запрос", "a case of a complex request"))?;
     if cases.iter().any(|one| one.head().number.is_none()) {
         return Err(refused("Номер дела ещё присваивается", "cases that have got their numbers: try again"));

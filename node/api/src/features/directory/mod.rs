@@ -25,7 +25,6 @@ use okno_domain::{
     validators::expect_code,
 };
 use okno_proto::v1;
-use okno_runtime::CaseFilter;
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -226,7 +225,7 @@ async fn remove_office(
     let command = if message.successor.trim().is_empty() {
         call.read_barrier(None).await?;
         call.expect_administrator()?;
-        expect_no_cases(&call.node, &office)?;
+        expect_nothing_owned(&call.node, &office)?;
         Command::RemoveOffice { code: message.code }
     } else {
         Command::CloseOffice { code: message.code, successor: message.successor }
@@ -443,18 +442,20 @@ async fn list_people(call: ReadCall, message: v1::ListPeopleRequest) -> Result<v
     })
 }
 
-/// Refuses to remove an office that owns or holds a case, because nobody could reach that case afterwards.
-pub(crate) fn expect_no_cases(backend: &NodeBackend, office: &str) -> Result<()> {
-    for filter in
-        [CaseFilter::Office(office.to_owned()), CaseFilter::Held { office: office.to_owned(), state: None }]
-    {
-        if !backend.blocking_read(|| backend.query.list_cases(&filter, None, 1))?.cases.is_empty() {
-            return Err(Failure::Refused(Refusal {
-                text_ru: "У офиса есть дела. Укажите офис-преемник, который их примет".to_owned(),
-                text_en: "The office has cases: name the successor that takes them over".to_owned(),
-                ..refuse(OFFICE_IN_USE).with("successor", "required")
-            }));
-        }
-    }
-    Ok(())
+/// Refuses to remove an office that owns anything, because nobody could reach that afterwards.
+pub(crate) fn expect_nothing_owned(backend: &NodeBackend, office: &str) -> Result<()> {
+    use okno_domain::entity::Kind;
+    let owned = backend.blocking_read(|| backend.query.snapshot()?.owned_by(office))?;
+    let (russian, english) = match owned.first() {
+        None => return Ok(()),
+        Some(Kind::Draft) => ("неоконченные приёмы", "unfinished receptions"),
+        Some(Kind::Transfer) => ("реестры передачи", "transfer registers"),
+        Some(Kind::Complaint) => ("жалобы", "complaints"),
+        Some(_) => ("дела", "cases"),
+    };
+    Err(Failure::Refused(Refusal {
+        text_ru: format!("У офиса есть {russian}. Укажите офис-преемник, который их примет"),
+        text_en: format!("The office has {english}: name the successor that takes them over"),
+        ..refuse(OFFICE_IN_USE).with("successor", "required")
+    }))
 }

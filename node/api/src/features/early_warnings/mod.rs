@@ -190,7 +190,7 @@ fn to_proto(backend: &Backend, warnings: &[&EarlyWarning], english: bool) -> Res
                 let root = case.value.head();
                 let service = case
                     .value
-                    .service(&world.catalogue)
+                    .service(backend.dated(&world))
                     .map_or(root.service.as_str(), |known| known.name.of(english));
                 cases.push(v1::TroubleCase {
                     case_id: cited.case.clone(),

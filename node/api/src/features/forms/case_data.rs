@@ -3,16 +3,19 @@
 use super::{application::Application, fee, sheets};
 use crate::features::cases::papers;
 use okno_domain::{
-    case::{Case, Document, Lifecycle, State, ledger::custody::Item, printable::not_due, release::Way},
+    case::{
+        Case, Document, DocumentForm, DocumentHandling, Lifecycle, State, ledger::custody::Item,
+        printable::not_due, release::Way,
+    },
+    catalogue::Dated,
     entity::Refusal,
     time::DAY_MS,
 };
-use okno_runtime::world::World;
 use okno_templates::{Form, data};
 
 /// What a form needs beside the case.
 pub(super) struct Beside<'a> {
-    pub world: &'a World,
+    pub catalogue: Dated<'a>,
     pub application: &'a Application,
     /// The other cases of the batch.
     pub batch: &'a [Case],
@@ -22,7 +25,7 @@ pub(super) struct Beside<'a> {
 
 /// Returns a form's whole data, apart from the act of printing: who prints it where and when, their note, and the site's address.
 pub(super) fn data(form: Form, case: &Case, beside: Beside<'_>) -> data::Case {
-    let World { catalogue, directory, .. } = beside.world;
+    let (catalogue, directory) = (beside.catalogue, beside.catalogue.directory);
     let mut data = data::Case { original: beside.original, ..sheets::case(case, catalogue, directory) };
     beside.application.add_to(&mut data);
     if matches!(form, Form::Issue | Form::PaperCopy | Form::Papers) {
@@ -36,7 +39,7 @@ pub(super) fn data(form: Form, case: &Case, beside: Beside<'_>) -> data::Case {
         Form::Application | Form::Consent if case.state() == State::Draft => {
             data.number = case.head().number.map(|number| number.to_string()).unwrap_or_default();
         }
-        Form::Receipt => data.batch = receipt_rows(case, &data, beside.batch, beside.world),
+        Form::Receipt => data.batch = receipt_rows(case, &data, beside.batch, catalogue),
         Form::Issue => {
             // The receipt is for the latest hand-out, so it names only the parties whose copies that covered.
             let latest = case.steps().filter(|record| record.step.kind().hands_out()).last();
@@ -50,7 +53,7 @@ pub(super) fn data(form: Form, case: &Case, beside: Beside<'_>) -> data::Case {
             let results = case.release(Way::Desk, catalogue).into_iter().flatten();
             data.results =
                 results.filter(|one| !(one.note.is_empty() && one.reference.is_empty())).map(named).collect();
-            data.batch = issue_rows(case, beside.batch, beside.world);
+            data.batch = issue_rows(case, beside.batch, catalogue);
         }
         _ => {}
     }
@@ -103,12 +106,19 @@ fn rows(case: &Case, batch: &[Case], remark: impl Fn(&Case) -> Option<String>) -
     members.into_iter().filter(|one| !one.is_annulled() && !one.is_blocked()).filter_map(row).collect()
 }
 
-/// Lists the cases for which the receipt's service, day and office are true too. A row says if its fee stands otherwise.
-fn receipt_rows(case: &Case, own: &data::Case, batch: &[Case], world: &World) -> Vec<data::BatchCase> {
+/// Returns what a receipt says about each document that was taken from the applicant.
+fn taken(case: &Case) -> impl Iterator<Item = (&str, DocumentForm, DocumentHandling, u32, &str, &str)> {
+    let taken = case.documents().filter(|one| one.effective_kind() != okno_application::documents::RESULT);
+    taken.map(|one| (&*one.kind, one.form, one.handling, one.sheets, &*one.reference, &*one.note))
+}
+
+/// Lists the cases for which the receipt's service, day, office and documents are true too. A row says if its fee stands otherwise.
+fn receipt_rows(case: &Case, own: &data::Case, batch: &[Case], catalogue: Dated<'_>) -> Vec<data::BatchCase> {
     rows(case, batch, |one| {
-        let other = sheets::case(one, &world.catalogue, &world.directory);
+        let other = sheets::case(one, catalogue, catalogue.directory);
         let reads_the_same = (&other.service.name, &other.ready_by, &other.collect_in)
-            == (&own.service.name, &own.ready_by, &own.collect_in);
+            == (&own.service.name, &own.ready_by, &own.collect_in)
+            && taken(one).eq(taken(case));
         let has_same_fee = (&other.fee.amount, &other.fee.status) == (&own.fee.amount, &own.fee.status);
         // Each party gets the receipt, and so the access codes on it.
         (reads_the_same && one.has_applicants_of(case)).then(|| {
@@ -122,12 +132,12 @@ fn receipt_rows(case: &Case, own: &data::Case, batch: &[Case], world: &World) ->
 }
 
 /// Lists the cases that were issued to the same person on the same day. They may have ended differently, so a row names its result.
-fn issue_rows(case: &Case, batch: &[Case], world: &World) -> Vec<data::BatchCase> {
+fn issue_rows(case: &Case, batch: &[Case], catalogue: Dated<'_>) -> Vec<data::BatchCase> {
     let recipient = |one: &Case| match &one.head().life {
         Lifecycle::Issued { received_by, at_ms, .. } => Some((received_by.clone(), at_ms / DAY_MS)),
         _ => None,
     };
     rows(case, batch, |one| {
-        (recipient(one) == recipient(case)).then(|| papers::name(one, Item::Result, &world.catalogue))
+        (recipient(one) == recipient(case)).then(|| papers::name(one, Item::Result, catalogue))
     })
 }

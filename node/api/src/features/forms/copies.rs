@@ -154,7 +154,7 @@ impl Call {
         let document = case.documents().find(|document| document.number == number);
         if document.is_some_and(|one| case.is_superseded(one)) {
             return Err(Failure::Refused(okno_domain::case::printable::not_due(
-                "Это результат отменённого решения: выдавать его нельзя",
+                "Этот файл не относится к действующему решению: выдавать его нельзя",
                 "a document that is not superseded",
             )));
         }
@@ -240,9 +240,16 @@ impl Call {
         }
         let rotations: BTreeMap<_, _> = scan.displayed().map(|(id, page, turn)| ((id, page), turn)).collect();
         let pages = files().flat_map(|file| (1..=file.pages).map(|page| (file.id, page)));
-        let name = case.document_name(document, &world.catalogue);
+        let name = case.document_name(document, self.dated(&world));
+        let mut attachments = 0;
+        for file in files().filter(|file| file.media == Media::Pdf) {
+            attachments += self.extras_of(file.id).await?.attachments;
+        }
+        // A region's own template may know only the name.
+        let omitted = if attachments > 0 { ", без вложенных файлов" } else { "" };
         Ok(Original {
-            name: format!("{name} {}", document.reference).trim_end().to_owned(),
+            name: format!("{name} {}", document.reference).trim_end().to_owned() + omitted,
+            attachments,
             sha256: files().map(|file| file.id.to_string()).collect::<Vec<_>>().join(" "),
             pages: pages
                 .map(|page| page_address(page, rotations.get(&page).copied().unwrap_or_default()))

@@ -3,7 +3,7 @@
 use okno_client::money::roubles;
 use okno_domain::{
     case::{Case, FeeStatus},
-    catalogue::Catalogue,
+    catalogue::Dated,
 };
 use okno_templates::{data, payment};
 
@@ -12,7 +12,7 @@ pub fn written(kopecks: u64) -> String {
 }
 
 /// Returns the fee's data. Without a fee it has only the payments, which may stem from an earlier edition.
-pub fn fee(case: &Case, catalogue: &Catalogue) -> data::Fee {
+pub fn fee(case: &Case, catalogue: Dated<'_>) -> data::Fee {
     let balance = case.balance(catalogue);
     let if_any = |kopecks: u64| if kopecks == 0 { String::new() } else { written(kopecks) };
     let payments = data::Fee {

@@ -133,16 +133,19 @@ pub(crate) async fn print(
     let (scope, world) = (call.scope()?, call.query.world());
     let office =
         &case.other_holder().filter(|holder| scope.covers(holder)).unwrap_or(&case.head().office).to_owned();
+    let catalogue = call.dated(&world);
+    // A sheet would call an unknown service free.
+    case.known_service(catalogue).map_err(Failure::Refused)?;
     if form == Form::Fee {
-        case.expect_payable(&world.catalogue).map_err(Failure::Refused)?;
+        case.expect_payable(catalogue).map_err(Failure::Refused)?;
     }
-    let balance = case.balance(&world.catalogue);
+    let balance = case.balance(catalogue);
     if form == Form::Refund {
         if let Some(known) = case.refunds().last().filter(|_| balance.refundable == 0) {
             let (sheet, print) = (call.sheet(known.sheet.file.id).await?, Some(convert::print(known)));
             return Ok(v1::PrintCaseFormResponse { sheet, print, ..Default::default() });
         }
-        case.expect_refundable(&world.catalogue).map_err(Failure::Refused)?;
+        case.expect_refundable(catalogue).map_err(Failure::Refused)?;
     }
     let wants_blank = form == Form::Application && message.official_blank;
     let version = if wants_blank { call.blank_version(&case)? } else { None };
@@ -193,7 +196,7 @@ pub(crate) async fn print(
     let stated = case_data::data(
         form,
         &case,
-        Beside { world: &world, application: &application, batch: &batch, original },
+        Beside { catalogue, application: &application, batch: &batch, original },
     );
     let blank_digest = blank.as_ref().map(|blank| blank.digest(&stated, &application.answers));
     let known = match blank_digest {

@@ -11,7 +11,7 @@ use okno_domain::case::ledger::{
 };
 use okno_domain::{
     case::{Case, Document, DocumentForm, DocumentHandling, Stamp, Step, StepKind},
-    catalogue::{self, Catalogue, DayKind, DocumentNeed, Route, Term},
+    catalogue::{self, Catalogue, Dated, DayKind, DocumentNeed, Route, Term},
     directory::{Directory, Role},
     privacy::{self, RecordClass},
 };
@@ -135,7 +135,7 @@ fn refusal(reference: &str, reason: &str, grounds: Vec<String>) -> data::Outcome
 
 /// Returns the template data for a case, with the texts of its own edition of the service. It lacks the answers,
 /// and the fields that are known only at print time.
-pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::Case {
+pub fn case(case: &Case, catalogue: Dated<'_>, directory: &Directory) -> data::Case {
     let (head, own) = (case.head(), case.service(catalogue));
     let document = |document: &Document| data::Document {
         name: case.document_name(document, catalogue),
@@ -163,7 +163,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::
         office: office(directory, &head.office),
         number: number.map(|number| number.to_string()).unwrap_or_default(),
         code: number.map(|_| case.receipt_code()).unwrap_or_default(),
-        service: own.map_or_else(|| service(catalogue, &head.service), |own| edition(catalogue, own)),
+        service: own.map_or_else(|| service(&catalogue, &head.service), |own| edition(&catalogue, own)),
         applicants: case.applicants().map(|one| parties::applicant(one, roles)).collect(),
         documents: case.documents().filter(|one| one.effective_kind() != RESULT).map(document).collect(),
         missing: own.map(|own| missing(case, own)).unwrap_or_default(),
@@ -236,7 +236,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::
 }
 
 /// Names a paper with its details.
-pub fn paper(case: &Case, item: Item, catalogue: &Catalogue) -> String {
+pub fn paper(case: &Case, item: Item, catalogue: Dated<'_>) -> String {
     let reference = case
         .document_of(item)
         .map(|one| one.reference.clone())
@@ -245,7 +245,7 @@ pub fn paper(case: &Case, item: Item, catalogue: &Catalogue) -> String {
 }
 
 /// Returns the act of the latest move that a clerk has recorded.
-pub fn last_move(case: &Case, catalogue: &Catalogue, directory: &Directory) -> Option<data::Moved> {
+pub fn last_move(case: &Case, catalogue: Dated<'_>, directory: &Directory) -> Option<data::Moved> {
     let last = case.ledger().moves.iter().rfind(|one| one.cause == Cause::Clerk)?;
     let items = last.items.iter().filter(|item| **item == Item::Result || case.document_of(**item).is_some());
     Some(data::Moved {

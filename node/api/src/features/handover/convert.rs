@@ -15,7 +15,8 @@ use okno_domain::{
         inbox::ReviewResult,
         set::{Gap, Set, SetDocument},
     },
-    catalogue::{Catalogue, Service},
+    catalogue::Dated,
+    catalogue::Service,
     file::FileRef,
     transfer::{Line, LineStatus, Purpose, State, Transfer},
 };
@@ -72,13 +73,13 @@ pub fn incomplete_reason<'a>(
     transfer: &Transfer,
     line: &'a Line,
     case: &'a Case,
-    catalogue: &Catalogue,
+    catalogue: Dated<'_>,
 ) -> &'a str {
     let own = case.placement().is_some_and(|placement| placement.transfer == transfer.id());
     if own { case.incomplete_reason(catalogue) } else { &line.reason }
 }
 
-pub fn line(transfer: &Transfer, line: &Line, case: &Case, catalogue: &Catalogue) -> v1::TransferLine {
+pub fn line(transfer: &Transfer, line: &Line, case: &Case, catalogue: Dated<'_>) -> v1::TransferLine {
     v1::TransferLine {
         case: Some(summary(case)),
         state: to_wire(&line.stands),

@@ -279,7 +279,7 @@ pub async fn get(call: NodeRead, message: v1::GetTransferRequest) -> Result<v1::
     call.record_read(&format!("transfer {id}"))?;
     let lines = sheet::cases(&call, &transfer)?;
     let world = call.query.world();
-    let lines = lines.iter().map(|(line, case)| convert::line(&transfer, line, case, &world.catalogue));
+    let lines = lines.iter().map(|(line, case)| convert::line(&transfer, line, case, call.dated(&world)));
     let lines = match call.courier_scope() {
         Some(_) => lines.map(for_courier).collect(),
         None => lines.collect(),
@@ -389,7 +389,8 @@ impl NodeWrite {
             return Err(Failure::Refused(refusal));
         }
         let case = self.stored_case(case)?;
-        let mut line = line.map(|line| convert::line(&transfer, line, &case, &self.query.world().catalogue));
+        let mut line =
+            line.map(|line| convert::line(&transfer, line, &case, self.dated(&self.query.world())));
         // Commands are not audited as reads, so their responses must not name the applicant.
         line.iter_mut().flat_map(|line| &mut line.case).for_each(|case| case.applicant.clear());
         Ok((convert::transfer(&transfer), line, meta))

@@ -17,7 +17,7 @@ use okno_domain::{
         inbox::ReviewResult,
         set::Medium,
     },
-    catalogue::{Catalogue, Service},
+    catalogue::{Dated, Service},
     exchange::Content,
     level,
     refusal::{AUTHORITY_UNKNOWN, SERVICE_UNKNOWN, refuse},
@@ -29,7 +29,7 @@ use okno_runtime::CaseFilter;
 
 const PAGE: (u32, u32) = (50, 200);
 
-fn service_of<'a>(catalogue: &'a Catalogue, case: &Case) -> Result<&'a Service> {
+fn service_of<'a>(catalogue: Dated<'a>, case: &Case) -> Result<&'a Service> {
     let code = &case.head().service;
     case.service(catalogue)
         .ok_or_else(|| Failure::Refused(refuse(SERVICE_UNKNOWN).with("service", code.clone())))
@@ -107,7 +107,7 @@ pub async fn ready(call: ReadCall, message: v1::ListReadyCasesRequest) -> Result
             && (purpose != Purpose::Sets || case.next_steps().contains(&StepKind::SendToAuthority))
     };
     let cases = found.iter().filter(is_due).filter_map(|case| {
-        let service = case.service(&world.catalogue)?;
+        let service = case.service(call.dated(&world))?;
         (authority.is_empty() || service.authority == authority).then(|| v1::ReadyCase {
             case: Some(summary(case)),
             authority: service.authority.clone(),
@@ -128,14 +128,14 @@ pub async fn get(call: ReadCall, message: v1::GetDocumentSetRequest) -> Result<v
     let call = call.read_barrier(message.read.as_ref()).await?;
     let read = call.readable_case(&id)?;
     let (case, world, language) = (&read.value, call.query.world(), call.context.language);
-    let service = service_of(&world.catalogue, case)?;
+    let service = service_of(call.dated(&world), case)?;
     let set = case.set(service, Medium::Paper);
     let placement = case
         .placement()
         .filter(|placement| placement.stands != LineStatus::Off && placement.purpose != Purpose::Office);
     let sending = case.sending();
     let sent = sending.map(|(sending, _)| sending.reason.as_str());
-    let reason = placement.map(|_| case.incomplete_reason(&world.catalogue)).or(sent);
+    let reason = placement.map(|_| case.incomplete_reason(call.dated(&world))).or(sent);
     Ok(v1::GetDocumentSetResponse {
         meta: call.read_meta_at(read.applied_index),
         authority: service.authority.clone(),
@@ -146,7 +146,7 @@ pub async fn get(call: ReadCall, message: v1::GetDocumentSetRequest) -> Result<v
             .collect(),
         paper_gaps: convert::gaps(&set.gaps, service, language),
         channel_gaps: convert::gaps(&case.set(service, Medium::Channel).gaps, service, language),
-        asks: set_groups(&world.catalogue, &service.code).map(|ask| ask.code.clone()).collect(),
+        asks: set_groups(call.dated(&world), &service.code).map(|ask| ask.code.clone()).collect(),
         transfer_id: placement.map(|placement| placement.transfer.clone()).unwrap_or_default(),
         transfer_number: placement.map(|placement| placement.number.clone()).unwrap_or_default(),
         line_state: to_wire(&placement.map_or(LineStatus::Off, |placement| placement.stands)),
@@ -164,14 +164,14 @@ pub async fn send(
     let case = call.stored_case(&target.id)?;
     call.check_case(&case)?;
     let world = call.query.world();
-    let service = service_of(&world.catalogue, &case)?;
+    let service = service_of(call.dated(&world), &case)?;
     let (code, reason) = (typed::code(&message.ask), typed::line(&message.reason));
     // If the service has no outbound request with this code, the command is sent anyway. The case then
     // refuses it and lists the valid codes.
-    let ask = set_groups(&world.catalogue, &service.code).find(|ask| code.is_empty() || ask.code == code);
+    let ask = set_groups(call.dated(&world), &service.code).find(|ask| code.is_empty() || ask.code == code);
     let set = case.set(service, Medium::Channel);
     let number = case.head().public_number().map(|number| number.to_string()).unwrap_or_default();
-    let application = (call.case_answers(&case)?.map(|(_, answers)| answers), case.fee(&world.catalogue));
+    let application = (call.case_answers(&case)?.map(|(_, answers)| answers), case.fee(call.dated(&world)));
     let body = RequestBody {
         subject: format!("Комплект документов по делу {number}"),
         key: target.id.clone(),

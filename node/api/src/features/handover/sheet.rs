@@ -37,7 +37,7 @@ pub async fn print(call: &Call, transfer: &Transfer) -> Result<FileRef> {
     let root = transfer.head();
     let office = world.directory.office(transfer.office());
     let rows = cases(call, transfer)?.into_iter().map(|(line, case)| {
-        let service = case.service(&world.catalogue);
+        let service = case.service(call.dated(&world));
         let contact =
             case.applicants().next().map(|applicant| applicant.contact().clone()).unwrap_or_default();
         let contacts: Vec<_> =
@@ -57,12 +57,13 @@ pub async fn print(call: &Call, transfer: &Transfer) -> Result<FileRef> {
                     let originals = case
                         .papers()
                         .filter(|(item, holder)| *item != Item::Result && *holder == Holder::Centre);
-                    let names = originals
-                        .map(|(item, _)| crate::features::cases::papers::name(&case, item, &world.catalogue));
+                    let names = originals.map(|(item, _)| {
+                        crate::features::cases::papers::name(&case, item, call.dated(&world))
+                    });
                     Vec::from_iter([describe_result(&case).to_owned()].into_iter().chain(names)).join("; ")
                 }
             },
-            note: match incomplete_reason(transfer, line, &case, &world.catalogue) {
+            note: match incomplete_reason(transfer, line, &case, call.dated(&world)) {
                 "" => String::new(),
                 reason => format!("Комплект неполон: {reason}"),
             },

@@ -196,7 +196,7 @@ pub(super) async fn export(
         drafts: u32::try_from(drafts).unwrap_or(u32::MAX),
         finished: u32::try_from(finished).unwrap_or(u32::MAX),
         meta: call.read_meta_at(found.applied_index),
-        cases: cases.into_iter().map(|case| convert::exported(case, &world.catalogue, offset)).collect(),
+        cases: cases.into_iter().map(|case| convert::exported(case, call.dated(&world), offset)).collect(),
         next_page_token: next.map(|next| call.next_page(office.as_bytes(), &next)).unwrap_or_default(),
         blocked: u32::try_from(blocked.len()).unwrap_or(u32::MAX),
     })

@@ -14,7 +14,7 @@ use okno_domain::{
         Case, Lifecycle, Outcome, State,
         import::{Imported, OldCase},
     },
-    catalogue::Catalogue,
+    catalogue::Dated,
     people::Applicant,
     queue::bookings::OldBooking,
     time::local_date,
@@ -71,7 +71,7 @@ fn represented(party: &Applicant) -> &Applicant {
     if let Applicant::AuthorisedRepresentative(one) = party { &one.principal } else { party }
 }
 
-pub(super) fn exported(case: &Case, catalogue: &Catalogue, offset_minutes: i32) -> v1::ExportedCase {
+pub(super) fn exported(case: &Case, catalogue: Dated<'_>, offset_minutes: i32) -> v1::ExportedCase {
     let root = case.head();
     let applicant = case.applicants().next().map(represented);
     let is_represented = matches!(

@@ -9,7 +9,7 @@ use crate::{
         cases::convert::number,
         directory::{
             convert::{office_from, person_from},
-            expect_no_cases,
+            expect_nothing_owned,
         },
     },
     preview::preview,
@@ -118,7 +118,8 @@ async fn of_entry(
     }
     match &command {
         directory::Command::RemoveOffice { code } => {
-            expect_no_cases(&call.node, code).map_err(|_| in_use())?;
+            expect_nothing_owned(&call.node, code)
+                .map_err(|failure| if matches!(failure, Failure::Refused(_)) { in_use() } else { failure })?;
             let queue = call.queue_of(code, Subset::Bookings(None)).await?;
             if queue.is_some_and(|read| read.value.bookings().any(|one| one.state == BookingState::Booked)) {
                 return Err(in_use());
@@ -167,7 +168,7 @@ fn of_case(call: &Call, row: v1::CaseRow, replace: bool) -> Result<Planned> {
     let exported = |case: &Case| {
         let offset =
             world.directory.office(&case.head().office).map_or(0, |office| office.utc_offset_minutes);
-        convert::exported(case, &world.catalogue, offset).row.unwrap_or_default()
+        convert::exported(case, call.dated(&world), offset).row.unwrap_or_default()
     };
     if !replace && found.as_ref().is_some_and(|case| !are_alike(&exported(case), &row)) {
         return Err(conflict());

@@ -100,6 +100,11 @@ pub(super) async fn erase(
 
         call.with_request(own).command(target, command).await?;
     }
+    if first.entity.kind == okno_domain::entity::Kind::Case {
+        // The complaints that have just been erased need no keys.
+        call.read_barrier(None).await?;
+        call.prepare_erasure(&first.entity.id, call.context.deadline).await?;
+    }
     let command = command(&first.entity)?;
     let (_, meta) = call.command(first.entity.clone(), command).await?;
     // The erasure has taken effect, so a node that lags answers with what it has.

@@ -112,7 +112,7 @@ impl Backend {
         filling: FillContext<'a>,
         input: &v1::KindRequest,
     ) -> Result<(&'a DataKind, Result<kinds::Request, FieldErrors>)> {
-        let FillContext { case, catalogue, .. } = filling;
+        let (case, catalogue) = (filling.case, filling.dated());
         if input.again > 0 {
             let earlier = case
                 .desk_requests()
@@ -163,7 +163,7 @@ async fn propose(call: ReadCall, message: v1::ProposeRequestsRequest) -> Result<
     let documents: Vec<_> = scanned
         .map(|one| v1::DataChoice {
             value: one.number.to_string(),
-            label: case.document_name(one, &world.catalogue),
+            label: case.document_name(one, call.dated(&world)),
         })
         .collect();
     let is_open_or_answered = |one: &&Exchange| match &one.state {
@@ -200,7 +200,7 @@ async fn propose(call: ReadCall, message: v1::ProposeRequestsRequest) -> Result<
             values,
         }
     });
-    let by_hand = fill::not_offered(case, &world.catalogue, &offers).into_iter();
+    let by_hand = fill::not_offered(case, call.dated(&world), &offers).into_iter();
     Ok(v1::ProposeRequestsResponse {
         meta,
         proposals: proposals.collect(),

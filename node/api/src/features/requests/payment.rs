@@ -43,7 +43,7 @@ impl Call {
         let first = case.desk_requests().find(|one| one.number == number).ok_or_else(|| unknown(number))?;
         let (mut history, mut named) = (ChargeHistory::default(), false);
         let (mut known_at_ms, mut test) = (0, false);
-        let answers = case.answers_of_module(first, &self.query.world().catalogue);
+        let answers = case.answers_of_module(first, self.dated(&self.query.world()));
         for (at_ms, exchange) in answers {
             let Some(body) = &exchange.answer else { continue };
             let Some(answer) = self.read_answer(body).await? else { continue };
@@ -104,7 +104,7 @@ pub(crate) async fn print(
     let uin = typed::separated(&message.uin).replace([' ', '-'], "");
     let ReportedCharge { charge, at_ms, test } = call.charge_due(&case, message.number, &uin).await?;
     let (office, world) = (&case.head().office, call.query.world());
-    let filled = sheets::case(&case, &world.catalogue, &world.directory);
+    let filled = sheets::case(&case, call.dated(&world), &world.directory);
     let (code, payee) = (code(&charge), charge.payee);
     let data = data::Payment {
         office: filled.office,

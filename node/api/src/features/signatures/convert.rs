@@ -13,7 +13,7 @@ use okno_domain::{
         Case, Stamp, Step, StepRecord,
         signatures::{Check, Signed, Signing, Subject},
     },
-    catalogue::Catalogue,
+    catalogue::Dated,
     directory::Directory,
     exchange::{hex, sha256},
     kinds::DataKind,
@@ -136,7 +136,7 @@ fn decision_label(step: &Step) -> (&'static str, &'static str) {
 /// A case with the catalogue and directory that resolve its codes to names.
 pub struct NamedCase<'a> {
     pub case: &'a Case,
-    pub catalogue: &'a Catalogue,
+    pub catalogue: Dated<'a>,
     pub directory: &'a Directory,
 }
 

@@ -70,7 +70,7 @@ fn person_id(typed: &str) -> Result<String> {
 impl Backend {
     fn with_names<T>(&self, case: &Case, format: impl FnOnce(NamedCase<'_>) -> T) -> T {
         let world = self.query.world();
-        format(NamedCase { case, catalogue: &world.catalogue, directory: &world.directory })
+        format(NamedCase { case, catalogue: self.dated(&world), directory: &world.directory })
     }
 
     fn statement(&self, case: &Case, subject: Subject) -> Result<String> {

@@ -88,7 +88,7 @@ impl AttemptLimits {
 pub(crate) fn disclose_case(call: &Call, case: &Case) -> Result<v1::TelephoneCase> {
     call.record_read(case.id())?;
     let world = call.query.world();
-    let view = cases::convert::case(case, &world.catalogue, call.context.language);
+    let view = cases::convert::case(case, call.dated(&world), call.context.language);
     let office = world.directory.serving(case.applicant_office()).cloned().unwrap_or_default();
     Ok(v1::TelephoneCase {
         number: case.head().public_number().map(|number| number.to_string()).unwrap_or_default(),

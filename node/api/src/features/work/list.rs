@@ -84,7 +84,10 @@ pub async fn list_work(call: ReadCall, message: v1::ListWorkRequest) -> Result<v
         cases: found
             .cases
             .iter()
-            .map(|case| v1::CaseSummary { obligations: obligations(case, &world.catalogue), ..summary(case) })
+            .map(|case| v1::CaseSummary {
+                obligations: obligations(case, call.dated(&world)),
+                ..summary(case)
+            })
             .collect(),
         next_page_token: next.map(|next| call.next_page(canonical.as_bytes(), &next)).unwrap_or_default(),
         counts: after.is_empty().then(|| convert::counts(&found)),

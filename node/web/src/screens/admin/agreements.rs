@@ -127,9 +127,12 @@ async fn save(admin: SignedIn, Path(code): Path<String>, posted: Posted) -> Page
     ]);
     let file = records::file("authority", record);
     let files = vec![v1::CatalogueFile { path: file.path, text: file.text }];
-    admin
+    let loaded = admin
         .call(v1::LoadCatalogueRequest { meta: posted.meta(), files, confirm: false })
         .await
         .map_err(records::placed)?;
-    Ok(redirect_done(PATH, &[], "saved", labels::text(l, authority.short_name.as_ref())))
+    let said = [labels::text(l, authority.short_name.as_ref()).to_owned()]
+        .into_iter()
+        .chain(loaded.warnings.into_iter().take(3));
+    Ok(redirect_done(PATH, &[], "saved", &Vec::from_iter(said).join(". ")))
 }

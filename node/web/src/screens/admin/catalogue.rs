@@ -321,7 +321,12 @@ async fn load(admin: SignedIn, form: Multipart) -> PageResult {
         Language::English => format!("version {}, records changed: {}", loaded.version, loaded.changed),
         Language::Russian => format!("версия {}, изменено записей: {}", loaded.version, loaded.changed),
     };
-    Ok(redirect_done("/admin/catalogue", &[], "loaded", &message))
+    Ok(redirect_done(
+        "/admin/catalogue",
+        &[],
+        "loaded",
+        &Vec::from_iter([message].into_iter().chain(loaded.warnings.into_iter().take(3))).join(". "),
+    ))
 }
 
 fn with_problems(l: Language, mut error: PageError) -> PageError {

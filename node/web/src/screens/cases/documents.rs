@@ -37,6 +37,9 @@ pub fn accepts_documents(state: CaseState) -> bool {
 /// Returns a document's display name.
 pub fn name<'a>(l: Language, catalogue: &'a Catalogue, document: &'a v1::Document) -> &'a str {
     match catalogue.document(&document.kind) {
+        scans::case::RESULT if document.unnamed => {
+            l.t("Файл не относится к решению: не выдавать", "Not part of the decision: do not hand out")
+        }
         scans::case::RESULT if document.superseded => {
             l.t("Отменённый результат: не выдавать", "A revoked result: do not hand out")
         }
@@ -113,6 +116,7 @@ pub fn section(
                     } }
                 }
             }
+            @if scanned.is_some() { (super::results::form(signed, case, catalogue)) }
             @if open { (add_form(signed, case, catalogue)) (scans::case::result_form(l, case)) }
         }
     }

@@ -19,6 +19,7 @@ pub mod papers;
 mod parties;
 mod recipient;
 mod remarks;
+mod results;
 mod step_forms;
 mod steps;
 mod summary;
@@ -39,6 +40,7 @@ pub fn routes() -> Pages {
         .merge(from_answer::routes())
         .merge(fee::routes())
         .merge(papers::routes())
+        .merge(results::routes())
         .merge(internal::routes())
         .merge(handing_out::routes())
         .merge(issued::routes())

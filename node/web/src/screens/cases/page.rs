@@ -82,7 +82,7 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
     let content = html! {
         h1 { (title) " " span.state data-state=(i32::from(case.state())) { (state) } }
         p.subject { (if case.service_name.is_empty() { &case.service } else { &case.service_name }) }
-        (warnings(l, &case, offset))
+        (warnings(&signed, &case, offset))
         div.case {
             div.overview {
                 div.next {
@@ -252,8 +252,9 @@ fn receipts(l: Language, case: &v1::Case) -> Markup {
 }
 
 /// Renders the warnings at the top of the page, such as a block or expired periods.
-fn warnings(l: Language, case: &v1::Case, offset: i32) -> Markup {
-    let owed = case.obligations.clone().unwrap_or_default();
+fn warnings(signed: &SignedIn, case: &v1::Case, offset: i32) -> Markup {
+    let (l, mut owed) = (signed.l, case.obligations.clone().unwrap_or_default());
+    owed.awaited_requests.retain(|code| owed.unsendable_requests.iter().all(|kind| kind.code != *code));
     let today = time::today(offset).to_string();
     html! {
         @if let Some(returned) = &case.returned { (note(l, false, &format!("{} {}", l.t("Ведомство вернуло дело на исправление:", "The authority returned the case for correction:"), returned.reason))) }
@@ -266,6 +267,8 @@ fn warnings(l: Language, case: &v1::Case, offset: i32) -> Markup {
         @if !owed.awaited_requests.is_empty() && !case.blocked {
             p.note { (l.t("Нужен ответ на запрос: ", "A request must be answered: ")) @for kind in &owed.awaited_requests { a href={ "/cases/" (case.case_id) "/ask/" (kind) "/0" } { (kind) } " " } }
         }
+        (super::results::unsendable(signed, case))
+        @if case.documents.iter().any(|one| one.unnamed) && super::documents::accepts_documents(case.state()) { (note(l, false, l.t("В деле есть файл результата, который не относится к решению. Если его нужно выдать, отметьте его на вкладке «Документы»", "The case has a result file that is not part of the decision. To hand it out, tick it on the Documents tab"))) }
         @if case.annulled && !case.blocked {
             @let fields = html! { input type="hidden" name="case" value=(case.case_id); input type="hidden" name="moving" value="true"; };
             (crate::ui::parts::action_form("/reception/again", l.t("Перенести участников, сканы и оплату в верную услугу", "Move the parties, scans and payment to the right service"), "", "second", fields))

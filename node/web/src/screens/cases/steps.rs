@@ -221,6 +221,7 @@ async fn confirm(signed: SignedIn, Path((id, step)): Path<(String, String)>) -> 
                 (super::papers::whereabouts(l, case.obligations.as_ref()))
             }
             (fields)
+            (super::results::step_boxes(&signed, step, &case, &catalogue))
             @if step == "suspend" && signed.has_level(LEDGERS_LEVEL) {
                 (field(Field { name: "needed", label: l.t("Что нужно от заявителя: он это прочтёт", "What is needed: the applicant reads this"), ..Field::default() }))
             }
@@ -248,7 +249,8 @@ async fn advance(
     let delivery: requests::DeliveryForm = serde_urlencoded::from_bytes(&body).map_err(unreadable)?;
     let meta = forms::meta(&fields.request, 0);
     let pairs: Vec<(String, String)> = serde_urlencoded::from_bytes(&body).map_err(unreadable)?;
-    let grounds = pairs.into_iter().filter(|(name, _)| name == "ground").map(|(_, code)| code).collect();
+    let grounds = pairs.iter().filter(|(name, _)| name == "ground").map(|(_, code)| code.clone()).collect();
+    let naming = forms::meta(&fields.request, 1);
     // The office's own hand-over checks the recipient's identity on its page.
     if step == "issue" && case(&signed, &id).await?.route() != Route::IssuedByAuthority {
         return Err(PageError::not_found(signed.l));
@@ -263,6 +265,7 @@ async fn advance(
             .await
             .map_err(explained)?;
     }
+    super::results::name_ticked(&signed, &id, naming, &pairs).await?;
     Ok(Redirect::to(&format!("/cases/{id}{tab}")).into_response())
 }
 

@@ -40,6 +40,16 @@ fn corrected(draft: &Fields, form: &Form, answers: Answers) -> Answers {
     })
 }
 
+/// Returns the fields that hold these answers, which already agree with the draft's applicant.
+pub fn holding(draft: &Fields, service: &str, edition: u32, answers: Answers) -> Fields {
+    Fields::from_iter([
+        ("answers", Value::Object(answers).to_string()),
+        ("answers_of", service.to_owned()),
+        ("edition", edition.to_string()),
+        ("answers_filled", serde_json::to_string(&from_applicant(draft)).unwrap_or_default()),
+    ])
+}
+
 fn edition(fields: &Fields) -> u32 {
     fields.get("edition").parse().unwrap_or_default()
 }

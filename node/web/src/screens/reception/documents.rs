@@ -62,6 +62,8 @@ pub struct Row {
     /// What the applicant step says about this document. The form posts it back as `cited`, so that a later
     /// correction of that step can be applied to `reference`.
     cited: String,
+    /// The kind and the note of a document that came from the case, while its name is unchanged.
+    of_case: Option<(String, String)>,
 }
 
 impl Row {
@@ -75,6 +77,11 @@ impl Row {
 
     pub fn is_unnamed(&self) -> bool {
         self.kind.is_none() && self.name.is_empty()
+    }
+
+    /// Returns true if submitting the row would leave this document of the case as it is.
+    pub fn holds(&self, l: Language, document: &v1::Document) -> bool {
+        taken(l, std::slice::from_ref(self)).is_ok_and(|own| own == [entry(document)])
     }
 
     /// Formats the row's details, e.g. `оригинал, 2 листа, 4512 123456`.
@@ -113,11 +120,22 @@ pub fn rows(service: &v1::Service, fields: &Fields, scans: &Scans) -> Vec<Row> {
                 sheets: text("sheets"),
                 reference: recited(own.get("reference"), own.get("cited"), &cited),
                 cited,
+                of_case: None,
             };
         }
         let taken = kind.need() == DocumentNeed::Required || (kind.code != "passport" && !cited.is_empty());
         let reference = cited.clone();
-        Row { field, kind: Some(kind.clone()), name, taken, way, sheets: "1".to_owned(), reference, cited }
+        Row {
+            field,
+            kind: Some(kind.clone()),
+            name,
+            taken,
+            way,
+            sheets: "1".to_owned(),
+            reference,
+            cited,
+            of_case: None,
+        }
     });
     let added = (0..ADDED_MAX).map(|n| added(fields, n));
     let added = added
@@ -126,9 +144,8 @@ pub fn rows(service: &v1::Service, fields: &Fields, scans: &Scans) -> Vec<Row> {
     listed.chain(added).collect()
 }
 
-/// Returns the fields that tick a row and give it a number of sheets. If the draft has no checklist for this service
-/// yet, they include the default one.
-pub fn with_sheets(service: &v1::Service, fields: &Fields, row: &str, sheets: u32) -> Fields {
+/// Returns the fields of the default checklist, unless the draft has one for this service.
+fn checklist(service: &v1::Service, fields: &Fields) -> Fields {
     let mut changes = Fields::default();
     if fields.get("documents_of") != service.code {
         changes.set("documents_of", service.code.as_str());
@@ -147,12 +164,69 @@ pub fn with_sheets(service: &v1::Service, fields: &Fields, row: &str, sheets: u3
             }
         }
     }
+    changes
+}
+
+/// Returns the fields that tick a row and give it a number of sheets.
+pub fn with_sheets(service: &v1::Service, fields: &Fields, row: &str, sheets: u32) -> Fields {
+    let mut changes = checklist(service, fields);
     changes.set(format!("{row}taken"), "1");
     changes.set(format!("{row}sheets"), sheets.to_string());
     changes
 }
 
-/// Returns the fields of the row that holds a document of another case.
+/// Returns the fields that untick a row, if one is named.
+pub fn without(service: &v1::Service, fields: &Fields, row: &str) -> Fields {
+    let mut changes = checklist(service, fields);
+    if row.starts_with("own.") {
+        fields.within(row).iter().for_each(|(name, _)| changes.set(format!("{row}{name}"), ""));
+    } else if !row.is_empty() {
+        changes.set(format!("{row}taken"), "");
+        changes.set(format!("{row}sheets"), "1");
+    }
+    changes
+}
+
+/// Returns the row and the fields for a document of the reception's own case. `former` is the row that it had, if any.
+pub fn placed(
+    l: Language,
+    service: &v1::Service,
+    fields: &Fields,
+    scans: &Scans,
+    (former, document): (&str, &v1::Document),
+) -> (String, Fields) {
+    let all = rows(service, fields, scans);
+    let listed = all.iter().find(|row| row.kind.as_ref().is_some_and(|kind| kind.code == document.kind));
+    if let Some(row) = listed.filter(|row| !row.taken && document.note.is_empty()) {
+        let mut own = row_of(document, "");
+        own.set("cited", &row.cited);
+        return (row.field.clone(), own.under(&row.field));
+    }
+    let free = (0..ADDED_MAX)
+        .map(|n| added(fields, n).field)
+        .find(|field| all.iter().all(|row| row.field != *field));
+    let row = free.filter(|_| !former.starts_with("own.")).unwrap_or_else(|| former.to_owned());
+    let title = match listed {
+        _ if !document.note.is_empty() => &document.note,
+        Some(row) => row.label(l),
+        None if document.kind == OTHER => l.t("Иной документ", "Other document"),
+        None => &document.kind,
+    };
+    let mut own = row_of(document, title);
+    [("kind", &*document.kind), ("note", &document.note), ("title", title)]
+        .into_iter()
+        .for_each(|(name, text)| own.set(name, text));
+    let own = own.under(&row);
+    (row, own)
+}
+
+/// Returns the entry that submits a document of a case as it is.
+pub fn entry(document: &v1::Document) -> v1::AddDocumentRequest {
+    let v1::Document { kind, form, handling, sheets, reference, note, .. } = document.clone();
+    v1::AddDocumentRequest { kind, form, handling, sheets, reference, note, ..Default::default() }
+}
+
+/// Returns the fields of the row that holds a document of a case.
 pub fn row_of(document: &v1::Document, name: &str) -> Fields {
     let way = WAYS
         .iter()
@@ -178,6 +252,7 @@ fn added(fields: &Fields, n: usize) -> Row {
         field,
         kind: None,
         taken: !name.is_empty(),
+        of_case: (own.has("kind") && own.get("title") == name).then(|| (text("kind"), text("note"))),
         name,
         way,
         sheets: text("sheets"),
@@ -255,13 +330,16 @@ pub fn taken(l: Language, rows: &[Row]) -> Result<Vec<v1::AddDocumentRequest>, F
             }
         }
         let (.., form, handling) = WAYS[row.way];
+        let (kind, note) = row.of_case.clone().unwrap_or_else(|| {
+            (row.kind.as_ref().map_or(OTHER, |kind| &kind.code).to_owned(), row.name.clone())
+        });
         all.push(v1::AddDocumentRequest {
-            kind: row.kind.as_ref().map_or(OTHER, |kind| &kind.code).to_owned(),
+            kind,
             form: form.into(),
             handling: handling.into(),
             sheets: sheets.unwrap_or_default(),
             reference: row.reference.clone(),
-            note: row.name.clone(),
+            note,
             ..Default::default()
         });
     }
@@ -455,6 +533,38 @@ mod tests {
             .expect("nothing is wrong");
         let taken: Vec<_> = taken.iter().map(|one| (one.kind.as_str(), one.sheets)).collect();
         assert_eq!(taken, [("passport", 1), ("fee", 4)]);
+    }
+
+    #[test]
+    fn a_document_of_the_case_comes_back_from_its_row_as_it_was() {
+        let (l, scans, mut fields) =
+            (Language::Russian, Scans::default(), Fields::from_iter([("document", "4512 123456")]));
+        let kinds = [
+            ("passport", ""),
+            ("fee", ""),
+            ("fee", "вторая"),
+            ("other", ""),
+            ("other", "Справка"),
+            ("unlisted", ""),
+        ];
+        for (n, (kind, note)) in kinds.into_iter().enumerate() {
+            let (.., form, handling) = WAYS[n % WAYS.len()];
+            let (kind, note, form, handling) = (kind.into(), note.into(), form.into(), handling.into());
+            let document = v1::Document { kind, note, form, handling, sheets: 2, ..Default::default() };
+            fields.merge(without(&service(), &fields, ""));
+            let (row, own) = placed(l, &service(), &fields, &scans, ("", &document));
+            fields.merge(own);
+            assert!(
+                rows(&service(), &fields, &scans)
+                    .iter()
+                    .any(|own| own.field == row && own.holds(l, &document)),
+                "{document:?}"
+            );
+        }
+        assert_eq!(
+            taken(l, &rows(&service(), &fields, &scans)).expect("nothing is wrong").len(),
+            kinds.len() + 1
+        );
     }
 
     #[test]

@@ -7,6 +7,7 @@
 //! - The draft's `key` names its case, so every attempt to store it, on any node and by any officer, reaches the same case.
 //! - After the acceptance only the case id remains, so a repeated attempt finds its receipt.
 
+use super::following;
 use crate::{prelude::*, screens::desk, server::App, visit::AuthRejection};
 use axum::extract::{FromRef, FromRequestParts};
 use http::request::Parts;
@@ -14,7 +15,7 @@ use sha2::{Digest, Sha256};
 use std::sync::Arc;
 
 /// The draft's bookkeeping fields, which a form cannot overwrite.
-const RESERVED: [&str; 15] = [
+const RESERVED: [&str; 12] = [
     "asked_for",
     "base",
     "turn",
@@ -22,15 +23,16 @@ const RESERVED: [&str; 15] = [
     "case",
     "opened",
     "opened_all",
-    "submitted",
     "printed",
     "fee_reused",
-    "fee_sent",
-    "fee_digest",
-    "fee_other",
     "fee_slip",
     "scans",
+    following::NOTE,
 ];
+
+fn is_reserved(name: &str) -> bool {
+    RESERVED.contains(&name) || following::EARLIER.contains(&name)
+}
 
 /// The field with the office in which the applicant collects the result.
 pub const ISSUING_OFFICE: &str = "issuing_office";
@@ -72,7 +74,7 @@ pub struct Reception {
     pub l: Language,
     pub office: v1::Office,
     /// The draft's name: the ticket, such as `2026-12-22:А015`, or `own:lipova` for a reception without a
-    /// ticket.
+    /// ticket. One that a closed office has left to this one begins with that office's code and a slash.
     pub name: String,
     pub fields: Fields,
     /// The fields as currently stored in the cluster.
@@ -99,7 +101,9 @@ where
         let signed = SignedIn::from_request_parts(parts, state).await?;
         let of =
             Query::<DraftQuery>::try_from_uri(&parts.uri).map(|Query(query)| query.of).unwrap_or_default();
-        Self::open(signed, of).await.map_err(AuthRejection::Error)
+        let mut reception = Self::open(signed, of).await.map_err(AuthRejection::Error)?;
+        following::follow(&mut reception).await.map_err(AuthRejection::Error)?;
+        Ok(reception)
     }
 }
 
@@ -112,6 +116,11 @@ pub async fn visitor(signed: &SignedIn) -> PageResult<Option<v1::Ticket>> {
     let request =
         v1::ListDesksRequest { office: signed.office()?.code.clone(), window, ..Default::default() };
     Ok(signed.call(request).await?.desks.into_iter().find_map(|desk| desk.ticket))
+}
+
+/// Returns the closed offices whose successor is `office`.
+pub fn inherited<'a>(signed: &'a SignedIn, office: &'a str) -> impl Iterator<Item = &'a str> {
+    signed.me.works_in.iter().filter(move |own| own.successor == office).map(|own| own.code.as_str())
 }
 
 impl Reception {
@@ -137,12 +146,19 @@ impl Reception {
         Ok(opened)
     }
 
+    /// Returns the office that stores the reception's drafts, and the draft's name there.
+    pub fn place(&self) -> (String, String) {
+        let inherited = self
+            .name
+            .split_once('/')
+            .filter(|(office, _)| inherited(&self.signed, &self.office.code).any(|own| own == *office));
+        let (office, name) = inherited.unwrap_or((&self.office.code, &self.name));
+        (office.to_owned(), name.to_owned())
+    }
+
     async fn load(&mut self) -> PageResult<()> {
-        let request = v1::GetDraftRequest {
-            office: self.office.code.clone(),
-            name: self.name.clone(),
-            ..Default::default()
-        };
+        let (office, name) = self.place();
+        let request = v1::GetDraftRequest { office, name, ..Default::default() };
         let draft = self.signed.call(request).await?;
         self.revision = draft.revision;
         self.fields = Fields::read(&draft.text);
@@ -157,7 +173,7 @@ impl Reception {
 
     /// Returns the visitor's ticket, if the reception has one.
     pub fn ticket(&self) -> Option<v1::TicketRef> {
-        desk::reference(&self.name).filter(|ticket| ticket.day != "own")
+        desk::reference(&self.name).filter(|ticket| ticket.day != "own" && !ticket.day.contains('/'))
     }
 
     /// Returns the URL of one of this reception's steps.
@@ -219,7 +235,7 @@ impl Reception {
     /// issuing office, which is chosen on the page that carries the digest and is submitted with it.
     pub fn revision(&self) -> String {
         let mut reviewed = self.stored.clone();
-        reviewed.retain(|name, _| name != ISSUING_OFFICE && name != "key" && !RESERVED.contains(&name));
+        reviewed.retain(|name, _| name != ISSUING_OFFICE && name != "key" && !is_reserved(name));
         hex::encode(&Sha256::digest(reviewed.text())[..8])
     }
 
@@ -274,7 +290,7 @@ impl Reception {
     /// concurrently.
     pub async fn save_once(&mut self, base: &str, mut fields: Fields) -> PageResult<()> {
         self.check_base(base)?;
-        fields.retain(|name, _| !RESERVED.contains(&name));
+        fields.retain(|name, _| !is_reserved(name));
         // Strip the control characters that scanners and word processors leave behind. All fields are
         // single-line, since the answers are JSON.
         fields.values_mut().for_each(|text| text.retain(|letter| !letter.is_control()));
@@ -314,9 +330,13 @@ impl Reception {
 
     /// Stores bookkeeping fields, whatever else has changed meanwhile. It stores nothing if the reception has ended.
     pub async fn record<const N: usize>(&mut self, marks: [(&str, String); N]) -> PageResult<()> {
+        self.record_fields(Fields::from_iter(marks)).await
+    }
+
+    pub async fn record_fields(&mut self, marks: Fields) -> PageResult<()> {
         let base = self.base();
         loop {
-            self.fields.merge(Fields::from_iter(marks.clone()));
+            self.fields.merge(marks.clone());
             if self.fields == self.stored {
                 return Ok(());
             }
@@ -337,7 +357,7 @@ impl Reception {
     pub async fn copy_to(&self, name: String, scans: String) -> PageResult<()> {
         let mut fields = self.fields.clone();
         fields.set("scans", scans);
-        let (office, text) = (self.office.code.clone(), fields.compact().into());
+        let (office, text) = (self.place().0, fields.compact().into());
         match self.signed.call(v1::PutDraftRequest { meta: None, office, name, text, revision: 0 }).await {
             // An interrupted attempt has made the copy.
             Err(error) if error.is(reason::DRAFT_CHANGED) => Ok(()),
@@ -347,11 +367,8 @@ impl Reception {
 
     /// Deletes the draft.
     pub async fn remove(&self, request: &str) -> PageResult<()> {
-        let request = v1::RemoveDraftRequest {
-            meta: forms::meta(request, 0),
-            office: self.office.code.clone(),
-            name: self.name.clone(),
-        };
+        let (office, name) = self.place();
+        let request = v1::RemoveDraftRequest { meta: forms::meta(request, 0), office, name };
         self.signed.call(request).await.map(drop)
     }
 
@@ -386,10 +403,11 @@ impl Reception {
     /// Stores the fields if the draft is still at the revision that was read. This condition alone makes a
     /// repeated call harmless.
     async fn put(&mut self) -> PageResult<()> {
+        let (office, name) = self.place();
         let request = v1::PutDraftRequest {
             meta: None,
-            office: self.office.code.clone(),
-            name: self.name.clone(),
+            office,
+            name,
             text: self.fields.compact().into(),
             revision: self.revision,
         };

@@ -6,11 +6,11 @@
 use super::{
     batch,
     draft::{Reception, StepForm},
+    following::{Note, Snapshot},
     opening::{self, Contents},
     people::FieldErrors,
     service,
 };
-use crate::visit::CLAIMS_LEVEL;
 use crate::{
     prelude::*,
     screens::prints,
@@ -50,7 +50,7 @@ impl Payment {
         let assessed = fee.assessed_above.and(kopecks(draft.get("fee_assessed"))).filter(|sum| *sum > 0);
         let full = assessed.unwrap_or(fee.kopecks);
         let mut payment = Self {
-            other: draft.get("fee_other").parse().unwrap_or(0),
+            other: Note::of(draft).other_kopecks(),
             assessed,
             is_unassessed: fee.assessed_above.is_some()
                 && full == 0
@@ -141,106 +141,142 @@ impl Reception {
     }
 }
 
-/// Stores the draft's payment in its cases, beside their other payments. What has not changed is not sent again, because a colleague may have corrected it.
-pub async fn store(reception: &mut Reception, contents: &Contents, cases: &[&str]) -> PageResult<()> {
-    let (signed, draft, none) = (&reception.signed, &reception.fields, Payment::default());
-    let payment = contents.payment.as_ref().filter(|payment| payment.errors.is_empty()).unwrap_or(&none);
-    let digest = forms::digest(format!(
-        "{:?}",
-        (payment.record(0, 1), payment.assessed, cases, &contents.applicants, &contents.answers)
-    ));
-    let (sent, is_stated) = (Fields::read(draft.get("fee_sent").as_bytes()), !std::ptr::eq(payment, &none));
-    let (mut paid, mut reused) = (0, draft.get("fee_reused").to_owned());
-    let mut is_warned = false;
+/// Returns a case's payments. Below the level of ledgers, it has at most one.
+pub fn payments_of(case: &v1::Case) -> Vec<v1::CasePayment> {
+    match (&case.ledger, &case.fee) {
+        (Some(ledger), _) => ledger.payments.clone(),
+        (None, Some(fee)) if !fee.reference.is_empty() => vec![v1::CasePayment {
+            reference: fee.reference.clone(),
+            paid_kopecks: fee.paid_kopecks,
+            total_kopecks: 0,
+            checked: fee.status() == v1::FeeStatus::Paid,
+        }],
+        (None, _) => Vec::new(),
+    }
+}
+
+/// Returns true if two references differ at most in the separators that a node may have removed.
+pub fn is_same(one: &str, other: &str) -> bool {
+    let [one, other] =
+        [one, other].map(|reference| reference.chars().filter(|letter| letter.is_alphanumeric()));
+    one.eq(other)
+}
+
+/// The payments of a reception's cases.
+#[derive(Debug, Default)]
+pub struct Paid {
+    /// The payment that the reception's fields stand for, with the sum of its shares.
+    pub own: Option<v1::CasePayment>,
+    /// The sum of the other payments, without those that another case holds.
+    pub other: u64,
+    /// The reference of a payment that another case holds, or an empty text.
+    pub disputed: String,
+}
+
+impl Paid {
+    pub fn of(reception: &Reception, cases: &[v1::Case], reference: &str) -> Self {
+        let mut paid = Self::default();
+        for case in cases {
+            for one in payments_of(case) {
+                let is_disputed = case
+                    .ledger
+                    .iter()
+                    .flat_map(|ledger| &ledger.disputes)
+                    .any(|own| own.reference == one.reference);
+                if is_disputed {
+                    paid.disputed.clone_from(&one.reference);
+                }
+                if !reception.has_ledgers() || is_same(&one.reference, reference) {
+                    let earlier = paid.own.map_or(0, |own| own.paid_kopecks);
+                    paid.own = Some(v1::CasePayment { paid_kopecks: earlier + one.paid_kopecks, ..one });
+                } else if !is_disputed {
+                    paid.other += one.paid_kopecks;
+                }
+            }
+        }
+        paid
+    }
+}
+
+/// Stores the draft's payment in its cases, beside their other payments. `now` is their state, and `note` what the reception has sent.
+pub async fn store(
+    reception: &mut Reception,
+    contents: &Contents,
+    cases: &[&str],
+    (now, note): (&Snapshot, Note),
+    has_other_cases: bool,
+) -> PageResult<()> {
+    let (signed, source) = (&reception.signed, reception.fields.get(super::moving::COPIED_FROM).to_owned());
+    let stored = Paid::of(reception, &now.cases, note.payment()).own.unwrap_or_default();
+    let exemption = now.cases[0].fee.as_ref().map_or("", |fee| &fee.exemption);
+    let assessed = |payment: &Payment| {
+        payment
+            .assessed
+            .map(|sum| forms::digest(format!("{:?}", (sum, &contents.answers))))
+            .unwrap_or_default()
+    };
+    let payment = contents.payment.as_ref().filter(|payment| payment.errors.is_empty()).filter(|payment| {
+        let is_stored = is_same(&payment.reference, &stored.reference)
+            && (payment.paid, payment.checked, payment.exemption.as_str())
+                == (stored.paid_kopecks, stored.checked, exemption)
+            && assessed(payment) == note.assessed();
+        let is_blank =
+            payment.reference.is_empty() && payment.exemption.is_empty() && payment.assessed.is_none();
+        !is_stored || has_other_cases && !is_blank
+    });
+    if payment.is_none() && source.is_empty() {
+        return Ok(());
+    }
+    let mut is_reused = false;
     for (n, case_id) in cases.iter().map(|id| (*id).to_owned()).enumerate() {
-        let v1::RecordFeeRequest { reference, paid_kopecks, checked, exemption, .. } =
-            payment.record(n, cases.len());
-        let mut own = 0;
-        if is_stated && digest != draft.get("fee_digest") {
-            let total_kopecks = if cases.len() > 1 || sent.has("shared") { payment.paid } else { 0 };
+        if let Some(payment) = payment {
+            let v1::RecordFeeRequest { reference, paid_kopecks, checked, .. } =
+                payment.record(n, cases.len());
+            let total_kopecks = if cases.len() > 1 { payment.paid } else { 0 };
             let request = v1::PutPaymentRequest {
                 meta: None,
                 case_id: case_id.clone(),
                 payment: Some(v1::CasePayment { reference, paid_kopecks, total_kopecks, checked }),
-                replaces: sent.get("reference").to_owned(),
-                exemption: Some(exemption).filter(|own| !own.is_empty() || sent.has("exemption")),
-                assessed_kopecks: payment.assessed.or(sent.has("assessed").then_some(0)),
+                replaces: note.payment().to_owned(),
+                exemption: Some(payment.exemption.clone())
+                    .filter(|own| !own.is_empty() || !exemption.is_empty()),
+                assessed_kopecks: payment.assessed.or((!note.assessed().is_empty()).then_some(0)),
             };
-            let stored = signed.call(request).await?;
-            is_warned |= !stored.warnings.is_empty();
-            (own, reused) = (
-                stored.paid_kopecks,
-                if stored.warnings.is_empty() { String::new() } else { payment.reference.clone() },
-            );
-        } else if is_stated {
-            own = super::visits::case(signed, &case_id).await?.fee.unwrap_or_default().paid_kopecks;
+            is_reused |= !signed.call(request).await?.warnings.is_empty();
         }
-        if draft.has(super::moving::COPIED_FROM) {
-            own = signed
-                .call(v1::MoveCaseRequest {
-                    meta: None,
-                    case_id: draft.get(super::moving::COPIED_FROM).to_owned(),
-                    draft_id: case_id,
-                })
-                .await?
-                .paid_kopecks;
-        }
-        paid += own;
-    }
-    if !is_stated {
-        return Ok(());
-    }
-    // A disputed payment that the fields no longer hold must not count among the others.
-    if signed.has_level(CLAIMS_LEVEL) && (is_warned || !reused.is_empty()) {
-        reused.clear();
-        for id in cases {
-            let ledger = super::visits::case(signed, id).await?.ledger.unwrap_or_default();
-            for one in ledger
-                .payments
-                .iter()
-                .filter(|one| ledger.disputes.iter().any(|own| own.reference == one.reference))
-            {
-                let is_typed = !payment.reference.is_empty()
-                    && digits_and_letters(&one.reference) == digits_and_letters(&payment.reference);
-                paid -= if is_typed { 0 } else { one.paid_kopecks.min(paid) };
-                reused.clone_from(if is_typed { &payment.reference } else { &one.reference });
-            }
+        if !source.is_empty() {
+            signed
+                .call(v1::MoveCaseRequest { meta: None, case_id: source.clone(), draft_id: case_id })
+                .await?;
         }
     }
-    let mut sent = Fields::default();
-    sent.merge(Fields::from_iter([
-        ("reference", &*payment.reference),
-        ("exemption", &payment.exemption),
-        ("assessed", payment.assessed.map_or("", |_| "1")),
-        ("shared", if cases.len() > 1 { "1" } else { "" }),
-    ]));
-    let sent = String::from_utf8_lossy(&sent.compact()).into_owned();
-    reception
-        .record([
-            ("fee_sent", sent),
-            ("fee_digest", digest),
-            ("fee_reused", reused),
-            ("fee_other", paid.saturating_sub(payment.paid).to_string()),
-        ])
-        .await
-}
-
-/// Returns a reference without the separators that a node may have removed.
-fn digits_and_letters(reference: &str) -> String {
-    reference.chars().filter(|letter| letter.is_alphanumeric()).collect()
+    let mut marks = Fields::default();
+    let note = match payment {
+        Some(payment) => {
+            // Where the cases store no verdict, only the reply tells.
+            marks.set("fee_reused", if is_reused { &payment.reference } else { "" });
+            note.with_payment(&payment.reference, &assessed(payment))
+        }
+        None => note,
+    };
+    Snapshot::read(reception)
+        .await?
+        .noted(reception, note)
+        .iter()
+        .for_each(|(name, text)| marks.set(name, text));
+    reception.record_fields(marks).await
 }
 
 /// Returns true if the reception's cases have a payment that another case holds, and that the typed one does not replace.
 pub fn is_reused(draft: &Fields, payment: &Payment) -> bool {
-    let (reused, sent) = (draft.get("fee_reused"), Fields::read(draft.get("fee_sent").as_bytes()));
-    !reused.is_empty()
-        && (payment.reference == reused || draft.has("fee_sent") && sent.get("reference") != reused)
+    let reused = draft.get("fee_reused");
+    !reused.is_empty() && (is_same(&payment.reference, reused) || !is_same(Note::of(draft).payment(), reused))
 }
 
 /// Takes the draft's payment out of a case that the reception drops.
 pub async fn release(reception: &Reception, case_id: &str) -> PageResult<()> {
-    let replaces = Fields::read(reception.fields.get("fee_sent").as_bytes()).get("reference").to_owned();
-    if !replaces.is_empty() {
+    let replaces = Note::of(&reception.fields).payment().to_owned();
+    if !replaces.is_empty() && reception.has_ledgers() {
         reception
             .signed
             .call(v1::PutPaymentRequest { case_id: case_id.to_owned(), replaces, ..Default::default() })
@@ -479,23 +515,20 @@ pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageR
         "print" => {
             let (slips, notes) = prints::together(&reception.signed, &cases, &["fee"]).await?;
             // The typed payment is in the cases now, and the fields are free for the one by this slip.
-            let mut payment =
-                Payment::of(reception.paying(), &service, &reception.fields).unwrap_or_default();
-            if reception.signed.has_level(CLAIMS_LEVEL)
-                && payment.reference == reception.fields.get("fee_reused")
-            {
-                payment.paid = 0;
+            let note = Note::of(&reception.fields);
+            let note = note.clone().with_payment("", note.assessed());
+            let mut marks = Snapshot::read(&reception).await?.noted(&reception, note);
+            let mut draft = reception.fields.clone();
+            // Below the level of ledgers, the fields are the case's only payment.
+            if reception.has_ledgers() {
+                ["fee_reference", "fee_paid", "fee_checked"].into_iter().for_each(|name| marks.set(name, ""));
             }
-            reception.fields.retain(|name, _| !["fee_reference", "fee_paid", "fee_checked"].contains(&name));
-            let mut stored = Fields::read(reception.fields.get("fee_sent").as_bytes());
-            stored.retain(|name, _| name != "reference");
-            reception
-                .record([
-                    ("fee_sent", String::from_utf8_lossy(&stored.compact()).into_owned()),
-                    ("fee_slip", payment.unpaid().to_string()),
-                    ("fee_other", (payment.other + payment.paid).to_string()),
-                ])
-                .await?;
+            draft.merge(marks.clone());
+            marks.set(
+                "fee_slip",
+                Payment::of(reception.paying(), &service, &draft).unwrap_or_default().unpaid().to_string(),
+            );
+            reception.record_fields(marks).await?;
             page(&reception, html! { (notes) (prints::sheet(reception.l, &slips, true)) }).await
         }
         "ask" => {

@@ -7,6 +7,7 @@
 //! - `parties`: several applicants and their roles.
 //! - `service`, `applicant`, `application`, `documents`, `fee`, `check`: one page per step.
 //! - `opening`: submits the draft as a draft case.
+//! - `following`: takes what others have changed in that case.
 //! - `warnings`: what the officer must see before accepting.
 //! - `exchange`: the request on whose answer a service on the spot closes.
 //! - `batch`: one application for each of several objects.
@@ -32,6 +33,7 @@ pub mod documents;
 pub mod draft;
 mod exchange;
 mod fee;
+mod following;
 mod lookup;
 mod moving;
 mod opening;

@@ -5,7 +5,13 @@
 //! repeated, by any officer.
 
 use super::{
-    application, batch, documents, draft::Reception, fee, parties, people, scans::Scans, service::Chosen,
+    application, batch, documents,
+    draft::Reception,
+    fee,
+    following::{self, Note, Snapshot},
+    parties, people,
+    scans::Scans,
+    service::Chosen,
     visits,
 };
 use crate::prelude::*;
@@ -13,6 +19,9 @@ use okno_application::Answers;
 use okno_client::v1::{CaseState, advance_case_request::Step};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
+
+/// Stands for whoever has changed the case, where a draft names its last author.
+pub const BY_CASE: &str = "@case";
 
 /// What a draft holds, as the cluster takes it.
 pub struct Contents {
@@ -66,39 +75,21 @@ fn has(list: &str, item: &str) -> bool {
     list.split(' ').any(|one| one == item)
 }
 
-/// Returns the documents that somebody added on the draft case's own page. A submission would otherwise remove them.
-async fn added_elsewhere(
-    reception: &Reception,
-    contents: &Contents,
-) -> PageResult<Vec<v1::AddDocumentRequest>> {
-    if !reception.fields.has("opened") || contents.answers.len() > 1 {
-        return Ok(Vec::new());
-    }
-    let mut all = visits::case(&reception.signed, reception.fields.get("opened")).await?.documents;
-    all.retain(|one| {
-        !has(reception.fields.get("submitted"), &one.number.to_string())
-            && one.added_by.as_ref().is_some_and(|by| by.kind == "operator")
-    });
-    let entries =
-        all.into_iter().map(|v1::Document { kind, form, handling, sheets, reference, note, .. }| {
-            v1::AddDocumentRequest { kind, form, handling, sheets, reference, note, ..Default::default() }
-        });
-    Ok(entries.filter(|entry| !contents.documents.contains(entry)).collect())
-}
-
 async fn submit(
     reception: &Reception,
     contents: &Contents,
 ) -> PageResult<Vec<v1::SubmitApplicationResponse>> {
     let (Chosen { service, form, .. }, key) = (&contents.chosen, reception.fields.get("key"));
-    let entries = contents.documents.iter().cloned().chain(added_elsewhere(reception, contents).await?);
+    let (entries, note) = (contents.documents.iter().cloned(), Note::of(&reception.fields));
+    // A case that a closed office has opened stays its own.
+    let office = if note.office().is_empty() { &reception.office.code } else { note.office() };
     let documents =
         Vec::from_iter(entries.map(|entry| v1::SubmittedDocument { entry: Some(entry), files: Vec::new() }));
     let (count, mut stored) = (contents.answers.len().max(1), Vec::new());
     for n in 0..count {
         let answers = contents.answers.get(n).filter(|_| service.has_form);
         let application = v1::OpenCaseRequest {
-            office: reception.office.code.clone(),
+            office: office.to_owned(),
             service: service.code.clone(),
             applicants: contents.applicants.clone(),
             ticket: reception.ticket().filter(|_| n == 0),
@@ -155,8 +146,6 @@ pub async fn store(
     let stored = stored?;
     let ids = Vec::from_iter(stored.iter().map(|one| one.case_id.as_str())).join(" ");
     withdraw_except(reception, &ids, true).await?;
-    let numbers =
-        Vec::from_iter(stored[0].document_numbers.iter().take(contents.documents.len()).map(u32::to_string));
     let is_reused =
         stored.iter().flat_map(|one| &one.warnings).any(|warning| warning == reason::PAYMENT_REUSED);
     let reused = contents
@@ -166,17 +155,21 @@ pub async fn store(
         .map(|payment| payment.reference.clone())
         .unwrap_or_default();
     let reused = if reception.has_ledgers() { reception.fields.get("fee_reused").to_owned() } else { reused };
-    reception
-        .record([
-            ("opened", stored[0].case_id.clone()),
-            ("opened_all", ids),
-            ("submitted", numbers.join(" ")),
-            ("fee_reused", reused),
-        ])
-        .await?;
+    let has_other_cases = reception.fields.get("opened_all") != ids;
+    let mut marks = Fields::from_iter([
+        ("opened", stored[0].case_id.clone()),
+        ("opened_all", ids),
+        ("fee_reused", reused),
+    ]);
+    // The note is taken from the cases that these fields name.
+    reception.fields.merge(marks.clone());
+    let now = Snapshot::read(reception).await?;
+    let note = Note::of(&reception.fields).with_rows(&stored[0].document_numbers, &contents.rows);
+    now.noted(reception, note.clone()).iter().for_each(|(name, text)| marks.set(name, text));
+    reception.record_fields(marks).await?;
     if reception.has_ledgers() && stored.iter().all(|one| one.state() == CaseState::Draft) {
-        fee::store(reception, contents, &Vec::from_iter(stored.iter().map(|one| one.case_id.as_str())))
-            .await?;
+        let ids = Vec::from_iter(stored.iter().map(|one| one.case_id.as_str()));
+        fee::store(reception, contents, &ids, (&now, note), has_other_cases).await?;
     }
     Ok(stored)
 }
@@ -219,7 +212,7 @@ pub async fn withdraw(reception: &mut Reception, goes_on: bool) -> PageResult<()
     withdraw_except(reception, "", goes_on).await?;
     reception
         .record(
-            ["opened", "opened_all", "submitted", "printed", "fee_other", "fee_sent"]
+            ["opened", "opened_all", "printed", following::NOTE, "submitted", "fee_other", "fee_sent"]
                 .map(|name| (name, String::new())),
         )
         .await

@@ -20,19 +20,21 @@ const LIST: &str = "parked-list";
 const LOOKUPS_AT_ONCE: usize = 8;
 
 pub fn is_parked(reception: &Reception) -> bool {
-    reception.name.starts_with(PREFIX)
+    reception.place().1.starts_with(PREFIX)
+}
+
+/// Returns the name under which the clerk's office knows a draft of `office`.
+fn named(signed: &SignedIn, office: &str, name: &str) -> PageResult<String> {
+    Ok(if office == signed.office()?.code { name.to_owned() } else { format!("{office}/{name}") })
 }
 
 pub fn done() -> Response {
     Redirect::to("/reception/parked?done=true").into_response()
 }
 
-async fn listed(signed: &SignedIn) -> PageResult<(Fields, u64)> {
-    let request = v1::GetDraftRequest {
-        office: signed.office()?.code.clone(),
-        name: LIST.to_owned(),
-        ..Default::default()
-    };
+async fn listed(signed: &SignedIn, office: &str) -> PageResult<(Fields, u64)> {
+    let request =
+        v1::GetDraftRequest { office: office.to_owned(), name: LIST.to_owned(), ..Default::default() };
     let draft = signed.call(request).await?;
     Ok((Fields::read(&draft.text), draft.revision))
 }
@@ -48,7 +50,7 @@ async fn parked(signed: &SignedIn, names: &Fields) -> PageResult<Vec<Reception>>
 /// Adds a name to the list, and drops those of ended receptions.
 async fn enlist(signed: &SignedIn, name: &str) -> PageResult<()> {
     loop {
-        let (names, revision) = listed(signed).await?;
+        let (names, revision) = listed(signed, &signed.office()?.code).await?;
         let names = parked(signed, &names).await?.into_iter().map(|one| one.name).chain([name.to_owned()]);
         let text = Fields::from_iter(names.map(|name| (name, "1"))).compact().into();
         let put = v1::PutDraftRequest {
@@ -93,7 +95,7 @@ pub async fn park(mut reception: Reception, Form(form): Form<StepForm>) -> PageR
             ("parked_at", jiff::Timestamp::now().as_second().to_string()),
         ]));
         reception.copy_to(name.clone(), scans).await?;
-        enlist(&reception.signed, &name).await?;
+        enlist(&reception.signed, &named(&reception.signed, &reception.place().0, &name)?).await?;
         reception.finish("").await?;
     }
     Ok(done())
@@ -108,7 +110,7 @@ async fn reception_of(signed: SignedIn, id: String) -> PageResult<Option<Recepti
         .as_ref()
         .map_or_else(|| format!("own:{}", by.id), |ticket| format!("{}:{}", ticket.day, ticket.number));
     for name in [format!("{PREFIX}{id}"), first] {
-        let mut reception = Reception::open(signed.clone(), name).await?;
+        let mut reception = Reception::open(signed.clone(), named(&signed, &case.office, &name)?).await?;
         if reception.fields.get("opened") == id {
             reception
                 .fields
@@ -127,11 +129,10 @@ pub struct ParkedQuery {
     done: bool,
 }
 
-/// `GET /reception/parked`: lists the office's parked receptions.
-pub async fn list(signed: SignedIn, Query(query): Query<ParkedQuery>) -> PageResult<Markup> {
-    let (l, office) = (signed.l, signed.office()?);
+/// Returns the parked receptions of the clerk's office, or of one that it has inherited.
+async fn parked_in(signed: &SignedIn, office: &str) -> PageResult<Vec<Reception>> {
     let by = case_filter::By::Office(case_filter::OfficeFilter {
-        office: office.code.clone(),
+        office: office.to_owned(),
         state: CaseState::Draft.into(),
     });
     let drafts = every!(
@@ -141,8 +142,24 @@ pub async fn list(signed: SignedIn, Query(query): Query<ParkedQuery>) -> PageRes
     );
     let lookups: Vec<_> = drafts.into_iter().map(|case| reception_of(signed.clone(), case.case_id)).collect();
     let found: Vec<_> = futures::stream::iter(lookups).buffered(LOOKUPS_AT_ONCE).try_collect().await?;
-    let mut found: Vec<_> =
-        found.into_iter().flatten().chain(parked(&signed, &listed(&signed).await?.0).await?).collect();
+    let mut names = Fields::default();
+    for (name, text) in listed(signed, office).await?.0.iter() {
+        // An office may itself have inherited the reception.
+        names.set(if name.contains('/') { name.to_owned() } else { named(signed, office, name)? }, text);
+    }
+    Ok(found.into_iter().flatten().chain(parked(signed, &names).await?).collect())
+}
+
+/// `GET /reception/parked`: lists the office's parked receptions.
+pub async fn list(signed: SignedIn, Query(query): Query<ParkedQuery>) -> PageResult<Markup> {
+    let (l, office) = (signed.l, signed.office()?);
+    let mut found = parked_in(&signed, &office.code).await?;
+    // An office server holds only its own office's drafts.
+    if !signed.visit.is_offline() {
+        for closed in Vec::from_iter(draft::inherited(&signed, &office.code)) {
+            found.extend(parked_in(&signed, closed).await?);
+        }
+    }
     let seconds = |one: &Reception| one.fields.get("parked_at").parse::<i64>().unwrap_or_default();
     found.sort_by_key(|one| std::cmp::Reverse(seconds(one)));
     let services = names::service_titles(&signed.visit).await?;

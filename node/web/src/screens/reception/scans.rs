@@ -41,16 +41,13 @@ fn name(reception: &Reception) -> String {
     if reception.fields.has("scans") {
         return reception.fields.get("scans").to_owned();
     }
-    let digest = Sha256::digest(format!("{}\n{}", reception.name, reception.base()));
+    let digest = Sha256::digest(format!("{}\n{}", reception.place().1, reception.base()));
     format!("scans:{}", hex::encode(&digest[..16]))
 }
 
 async fn read(reception: &Reception) -> PageResult<(Scans, u64)> {
-    let request = v1::GetDraftRequest {
-        office: reception.office.code.clone(),
-        name: name(reception),
-        ..Default::default()
-    };
+    let request =
+        v1::GetDraftRequest { office: reception.place().0, name: name(reception), ..Default::default() };
     let draft = reception.signed.call(request).await?;
     Ok((Scans::decode(draft.text).unwrap_or_default(), draft.revision))
 }
@@ -68,7 +65,7 @@ impl Scans {
     pub async fn replace(reception: &Reception, of: BTreeMap<String, Scan>) -> PageResult<()> {
         let (text, revision) =
             (Self { of, ..Self::default() }.encode_to_vec().into(), read(reception).await?.1);
-        let office = reception.office.code.clone();
+        let office = reception.place().0;
         reception
             .signed
             .call(v1::PutDraftRequest { meta: None, office, name: name(reception), text, revision })
@@ -156,7 +153,7 @@ pub fn uploads(reception: &Reception) -> String {
 /// Builds the request that deletes the scans draft. It must be built before the reception finishes, because
 /// the draft's name then changes.
 pub fn removal(reception: &Reception) -> v1::RemoveDraftRequest {
-    v1::RemoveDraftRequest { meta: None, office: reception.office.code.clone(), name: name(reception) }
+    v1::RemoveDraftRequest { meta: None, office: reception.place().0, name: name(reception) }
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -214,7 +211,7 @@ async fn apply(reception: &Reception, row: &str, edit: &Edit, sheets: Option<u32
         }
         scans.of.retain(|_, scan| !scan.files.is_empty());
         scans.sheets.retain(|row, _| scans.of.contains_key(row));
-        let (office, text) = (reception.office.code.clone(), scans.encode_to_vec().into());
+        let (office, text) = (reception.place().0, scans.encode_to_vec().into());
         let put = v1::PutDraftRequest { meta: None, office, name: name(reception), text, revision };
         tries += 1;
         match reception.signed.call(put).await {

@@ -145,8 +145,9 @@ pub async fn load(session: &Session, args: LoadArgs) -> Result<(), Failure> {
             format!("\n{}", letters::to_text(&mismatches))
         };
         let moved = if moves { format!("\n{moved}") } else { String::new() };
+        let warnings = String::from_iter(r.warnings.iter().map(|text| format!("\nwarning: {text}")));
         format!(
-            "catalogue version {}: {} records put, {} were there already{}{moved}{mismatches}",
+            "catalogue version {}: {} records put, {} were there already{}{moved}{mismatches}{warnings}",
             r.version,
             r.changed,
             r.unchanged,

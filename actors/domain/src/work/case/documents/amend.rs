@@ -187,7 +187,7 @@ impl Case {
         )?;
         let mut warnings = Vec::new();
         if after.kind != before.kind {
-            (after.kind, warnings) = check::document_kind(&after.kind, self.service(context.catalogue));
+            (after.kind, warnings) = check::document_kind(&after.kind, self.service(context.dated()));
         }
         if after == *before {
             return Err(unchanged());

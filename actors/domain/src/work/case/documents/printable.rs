@@ -5,7 +5,7 @@
 
 use crate::{
     case::{Case, Document, FeeStatus, State, Step, StepKind},
-    catalogue::Catalogue,
+    catalogue::Dated,
     directory::{Directory, Role},
     entity::Refusal,
     refusal::{ACCESS_DENIED, FORM_NOT_DUE, refuse},
@@ -65,7 +65,7 @@ impl Case {
     }
 
     /// Refuses a payment slip unless the fee is due and its bank details are known.
-    pub fn expect_payable(&self, catalogue: &Catalogue) -> Result<(), Refusal> {
+    pub fn expect_payable(&self, catalogue: Dated<'_>) -> Result<(), Refusal> {
         let listed = self.service(catalogue).and_then(|service| service.details.fee.as_ref());
         let Some((listed, fee)) = listed.zip(self.fee(catalogue)) else {
             return Err(not_due("Эта услуга бесплатна", "a service with a fee"));
@@ -91,7 +91,7 @@ impl Case {
     }
 
     /// Refuses an application for a refund unless something may be refunded.
-    pub fn expect_refundable(&self, catalogue: &Catalogue) -> Result<(), Refusal> {
+    pub fn expect_refundable(&self, catalogue: Dated<'_>) -> Result<(), Refusal> {
         let balance = self.balance(catalogue);
         match balance.refundable {
             0 if balance.disputed > 0 => Err(not_due(
@@ -117,7 +117,7 @@ impl Case {
 
     /// Returns a document's Russian name. If the case's service does not list its kind, the officer's note is
     /// used.
-    pub fn document_name(&self, document: &Document, catalogue: &Catalogue) -> String {
+    pub fn document_name(&self, document: &Document, catalogue: Dated<'_>) -> String {
         match self.service(catalogue).and_then(|service| service.document(&document.kind)) {
             Some(kind) => kind.name.ru.clone(),
             None if !document.note.is_empty() => document.note.clone(),

@@ -84,7 +84,7 @@ impl Case {
         {
             return Ok(done(Vec::new(), Reply::Printed(Arc::clone(known))));
         }
-        if sheet.kopecks > 0 && sheet.kopecks > self.balance(context.catalogue).refundable {
+        if sheet.kopecks > 0 && sheet.kopecks > self.balance(context.dated()).refundable {
             return Err(crate::case::ledger::money::changed());
         }
         if self.prints.len() >= PRINTS_MAX {

@@ -21,7 +21,7 @@ use crate::{
         put,
         scans::{self, Scan},
     },
-    catalogue::Catalogue,
+    catalogue::Dated,
     entity::{Context, Decision, Refusal},
     file::{self, FileId, FileRef, Media},
     refusal::{CASE_LIMIT, FIELD_INVALID, SIGNATURE_EXPECTED, SIGNATURE_INVALID, SIGNATURE_UNKNOWN, refuse},
@@ -260,7 +260,7 @@ impl Case {
     }
 
     /// Returns true if the service requires a signed decision, and the officer's result or refusal has no valid signature.
-    pub(crate) fn awaits_signature(&self, catalogue: &Catalogue) -> bool {
+    pub(crate) fn awaits_signature(&self, catalogue: Dated<'_>) -> bool {
         let decided = self
             .steps()
             .filter(|record| {

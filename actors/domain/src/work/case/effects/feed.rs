@@ -91,7 +91,7 @@ impl Case {
         };
         let text = match source {
             Source::Hand => None,
-            Source::Service => self.service(context.catalogue).map(|service| service.name.ru.clone()),
+            Source::Service => self.service(context.dated()).map(|service| service.name.ru.clone()),
             Source::Office => context.directory.office(&root.office).map(|office| office.name.clone()),
             Source::ResultDate => Some(
                 check::today(&root.office, &Context { now_ms: result.stamp.at_ms, ..*context }).to_string(),

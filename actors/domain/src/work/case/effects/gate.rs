@@ -10,7 +10,7 @@ use crate::{
         Advanced, Case, Command, Event, FeeRecord, Reply, State, Step, ledger::Entry, notices,
         outbound::BODIES_TIMER, parties::identity::ID_MAX, timers,
     },
-    entity::{Context, Decision, Entity, EventMeta, Kind, Send, TimerChange},
+    entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, Send, TimerChange},
     level,
     message::{Message, privacy::PrivacyMessage, register::RegisterMessage},
     mutants::{self, Fault},
@@ -72,6 +72,7 @@ const fn discloses(message: &Message) -> bool {
         | M::Offline(_)
         | M::OfflineNoted(_)
         | M::HallLost
+        | M::Annulled
         | M::Erased(_)
         | M::FileErased
         | M::Privacy(_)
@@ -91,6 +92,7 @@ impl Case {
         if let [Event::DocumentAdded(_)] = decision.events[..]
             && !self.is_at_authority()
             && !self.state().is_over()
+            && !self.has_result()
         {
             decision.timers.extend(self.needs_round(&decision.events).then(|| notices::wake(context.now_ms)));
             return Ok(decision);
@@ -123,12 +125,14 @@ impl Case {
                 );
                 gate.add(self.implied_moves(&gate.after, command, context));
                 gate.add(self.claims_after(&gate.after, context));
+                gate.add(self.files_after(&gate.after, context));
                 gate.add(gate.after.relist(context));
                 gate.add(
                     gate.after.missing_search_rows(context.level).filter(|_| self.root.opened.is_none()),
                 );
             }
             gate.pass_on_restrictions();
+            gate.void_rating();
             self.share_files(&mut gate.decision, context);
             gate.set_timers();
         }
@@ -204,7 +208,7 @@ impl Gate<'_> {
         }
         // An exemption is the payer's own. A submission states it anew.
         let payer = |all: &[Party], case: &Case| {
-            let position = case.payer(self.context.catalogue);
+            let position = case.payer(self.context.dated());
             all.iter()
                 .find(|one| one.is_applicant() && usize::from(one.position) == position)
                 .map(|one| one.id)
@@ -245,6 +249,7 @@ impl Gate<'_> {
             .chain(self.after.automatic_result(self.context))
             .collect();
         for step in steps {
+            // Ignored: a step that cannot follow by itself is left to a clerk.
             let Ok(next) = self.after.decide_step(&step, self.context) else { return };
             self.merge(self.after.with_upgrade(next, self.context));
             if let Reply::Advanced(Advanced { state, .. }) | Reply::Asked { state, .. } =
@@ -269,6 +274,7 @@ impl Gate<'_> {
         // No channel will answer for the requests that a block has kept back.
         while self.after.state().is_over()
             && let Some(group) = self.after.unsent_group()
+            // Ignored: a group that cannot be given up stays open, and the case shows it.
             && let Ok(next) = self.after.decide_give_up(group, self.context)
         {
             self.merge(next);
@@ -301,14 +307,29 @@ impl Gate<'_> {
         }
     }
 
+    fn void_rating(&mut self) {
+        let is_annulled = self.after.is_withdrawn() && self.after.is_annulled() && !self.before.is_annulled();
+        if is_annulled
+            && self.after.root.due.is_some()
+            && level::allows(self.context.level, level::AFTER_CASES)
+        {
+            let target = EntityRef { kind: Kind::Mark, id: self.after.id().to_owned() };
+            self.decision.sends.push(Send { target, message: Message::Annulled });
+        }
+    }
+
     fn set_timers(&mut self) {
         let Self { before, after, decision, context } = self;
         // A timer that sets its marker is removed anyway.
         if !matches!(decision.events[..], [Event::Marked { .. }])
-            && let Ok(place) = after.term_context(context.catalogue, context.directory)
+            // Ignored: a case without its office or service keeps its timers.
+            && let Ok(place) = after.term_context(context.dated())
         {
             let mut changes =
                 timers::changes(&timers::wanted(&before.root, &place), &timers::wanted(&after.root, &place));
+            changes.extend(
+                Some(after.delivery_timer(&place)).filter(|timer| *timer != before.delivery_timer(&place)),
+            );
             changes.retain(|change| !decision.timers.contains(change));
             decision.timers.extend(changes);
         }

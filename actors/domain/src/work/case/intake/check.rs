@@ -16,7 +16,6 @@ use crate::{
         APPLICANT_INVALID, DOCUMENT_EXPIRED, FIELD_INVALID, RECEIVER_NOT_ELIGIBLE,
         REPRESENTATIVE_NOT_ALLOWED, refuse,
     },
-    time::local_date,
     typed,
     validators::{self, Check, expect_len},
 };
@@ -41,8 +40,7 @@ type FieldError = (String, String);
 
 /// Returns the office's current local date.
 pub(crate) fn today(office: &str, context: &Context<'_>) -> Date {
-    let office = context.directory.office(office);
-    local_date(context.now_ms, office.map_or(0, |office| office.utc_offset_minutes))
+    context.dated().today(office)
 }
 
 /// Resolves a typed document kind to the service's code for it. If none matches, returns the text unchanged

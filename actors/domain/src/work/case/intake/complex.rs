@@ -345,6 +345,7 @@ impl Case {
     fn with_new_start(&self, mut decision: Decision<Self>, context: &Context<'_>) -> Decision<Self> {
         let after = self.after(&decision, context);
         if after.links().start != self.links().start
+            // Ignored: the recount that follows a new calendar moves the dates.
             && let Ok(recounted) = after.recount(context)
         {
             decision.events.extend(recounted.events);
@@ -360,7 +361,8 @@ impl Case {
             (&self.root.life, &self.root.due)
             && !mutants::is_active(Fault::IgnoreSuspension)
         {
-            let place = self.term_context(context.catalogue, context.directory).ok();
+            // Ignored: the suspension's last day is then the estimate.
+            let place = self.term_context(context.dated()).ok();
             let resumed = place.and_then(|place| self.deadlines(due, Some(*until), &place).ok());
             progress.day = resumed.map_or(progress.day, |dates| dates.ready.date).max(*until);
         }

@@ -116,7 +116,7 @@ impl Case {
         if number > DOCUMENTS_MAX {
             return Err(refuse(CASE_LIMIT).with("documents", format!("at most {DOCUMENTS_MAX}")));
         }
-        let (kind, warnings) = check::document_kind(kind, self.service(context.catalogue));
+        let (kind, warnings) = check::document_kind(kind, self.service(context.dated()));
         let document = Document {
             number,
             kind,

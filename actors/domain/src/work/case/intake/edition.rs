@@ -1,14 +1,14 @@
 //! The edition of the service that a case belongs to, and the answers to that edition's form (ADR 0022).
 //!
-//! A draft belongs to the edition that was in force when it was opened or last got answers. Acceptance moves it
-//! to the edition in force on that day, where it stays.
+//! A draft has the edition that is in force, and [`Case::service`] alone chooses it. Acceptance fixes that edition. What was
+//! entered in a draft is compared under the edition that it was given for, which the case stores.
 //!
 //! The answers are a body of the case. The node that receives them validates them, because a decision cannot
 //! read the form. The case only checks that they were validated against the right form.
 
 use crate::{
     case::{Case, Event, Reply, State, check, decide::done},
-    catalogue::{Catalogue, Route, Service},
+    catalogue::{Catalogue, Dated, Route, Service},
     entity::{BodyWrite, Context, Decision, Refusal},
     exchange::{BODY_BYTES_MAX, BodyRef, Content},
     level,
@@ -100,9 +100,23 @@ pub struct StoredAnswers {
 }
 
 impl Case {
-    /// Returns the edition of the service that the case belongs to. For a case from below feature level 9, it is
-    /// the record that the service had at that level.
-    pub fn service<'a>(&self, catalogue: &'a Catalogue) -> Option<&'a Service> {
+    /// Returns the edition of the service that applies to the case: the one in force for a draft, and its own after that. No service
+    /// leaves the catalogue, so only an erased case has none, or one that an office has synced into a cluster restored without it.
+    pub fn service<'a>(&self, catalogue: Dated<'a>) -> Option<&'a Service> {
+        let is_draft = self.state() == State::Draft;
+        let in_force = is_draft.then(|| catalogue.in_force(&self.root.office, &self.root.service)).flatten();
+        in_force.or_else(|| self.stored_service(catalogue.catalogue))
+    }
+
+    /// Like [`Self::service`], but refuses a case that has none.
+    pub fn known_service<'a>(&self, catalogue: Dated<'a>) -> Result<&'a Service, Refusal> {
+        self.service(catalogue)
+            .ok_or_else(|| refuse(SERVICE_UNKNOWN).with("service", self.root.service.as_str()))
+    }
+
+    /// Returns the edition under which the case was opened, last got answers, or was accepted. For a case from below feature level 9,
+    /// it is the record that the service had at that level.
+    pub(crate) fn stored_service<'a>(&self, catalogue: &'a Catalogue) -> Option<&'a Service> {
         let code = &self.root.service;
         let number = self.root.edition.map_or(0, |edition| edition.number);
         catalogue.edition(code, number).or_else(|| catalogue.service(code))
@@ -121,14 +135,6 @@ impl Case {
     /// Returns the cadastral number that the application is about, or an empty text.
     pub fn object(&self) -> &str {
         self.answers().map_or("", |answers| &answers.notes.object)
-    }
-
-    /// Returns the edition that new answers and an acceptance must follow: the one in force for a draft, and
-    /// the case's own after that.
-    pub(crate) fn service_due<'a>(&self, context: &Context<'a>) -> Option<&'a Service> {
-        let in_force =
-            || context.catalogue.service_on(&self.root.service, check::today(&self.root.office, context));
-        (self.state() == State::Draft).then(in_force).flatten().or_else(|| self.service(context.catalogue))
     }
 
     /// Returns true if the answers can be replaced: in a draft, and in a case that was returned for correction.

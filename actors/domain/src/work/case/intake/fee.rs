@@ -4,7 +4,7 @@
 
 use crate::{
     case::{
-        Case, Event, Reply,
+        Case, Event, Reply, State,
         amend::explained,
         check,
         decide::done,
@@ -14,7 +14,7 @@ use crate::{
         },
         officer::is_done,
     },
-    catalogue::{Catalogue, Fee, Service},
+    catalogue::{Dated, Fee, Service},
     entity::{Context, Decision, Refusal},
     limits,
     refusal::{
@@ -79,7 +79,7 @@ impl Fee {
 
 impl Case {
     /// Returns the state of the case's fee, or `None` if its service is free.
-    pub fn fee(&self, catalogue: &Catalogue) -> Option<CaseFee> {
+    pub fn fee(&self, catalogue: Dated<'_>) -> Option<CaseFee> {
         // A case from below feature level 9 does not owe a fee that was entered after its acceptance.
         let service =
             self.service(catalogue).filter(|_| self.root.edition.is_some() || self.root.due.is_none())?;
@@ -142,15 +142,19 @@ impl Case {
             .map_or("", String::as_str)
     }
 
-    pub(crate) fn listed_fee<'a>(&self, catalogue: &'a Catalogue) -> Result<(&'a Service, &'a Fee), Refusal> {
-        let service = self.fee(catalogue).and(self.service(catalogue));
-        service
+    /// Returns the fee towards which payments are recorded. A draft's payment may follow the slip of an earlier edition, although the
+    /// service has become free.
+    pub(crate) fn listed_fee<'a>(&self, catalogue: Dated<'a>) -> Result<(&'a Service, &'a Fee), Refusal> {
+        let present = self.fee(catalogue).and(self.service(catalogue));
+        let earlier = || self.stored_service(catalogue.catalogue).filter(|_| self.state() == State::Draft);
+        present
+            .or_else(earlier)
             .and_then(|service| Some((service, service.details.fee.as_ref()?)))
             .ok_or_else(|| refuse(FEE_NONE))
     }
 
     /// Returns the payment of a record that is too small to replace the others, but covers the unpaid rest or repeats one of them.
-    pub(crate) fn top_up(&self, given: &FeeRecord, catalogue: &Catalogue) -> Option<Payment> {
+    pub(crate) fn top_up(&self, given: &FeeRecord, catalogue: Dated<'_>) -> Option<Payment> {
         let (fee, payments, balance) = (self.fee(catalogue)?, self.payments(), self.balance(catalogue));
         let new = Payment {
             reference: given.reference.trim().to_owned(),
@@ -184,7 +188,7 @@ impl Case {
         if is_done(self.state()) {
             return Err(refuse(CASE_CLOSED).with("state", self.state().name()));
         }
-        let (service, fee) = self.listed_fee(context.catalogue)?;
+        let (service, fee) = self.listed_fee(context.dated())?;
         let (exemption, reference) = (fee.exemption(&given.exemption)?, given.reference.trim());
         if self.root.fee.as_ref().is_none_or(|own| own.reference != reference) {
             expect_line("reference", &given.reference, limits::CODE_MAX)?;
@@ -192,7 +196,7 @@ impl Case {
         // An outside system replaces only what it has reported itself.
         let (own, foreign): (Vec<_>, Vec<_>) =
             self.payments().into_iter().partition(|one| self.may_replace(one, context));
-        if !foreign.is_empty() && self.top_up(given, context.catalogue).is_none() {
+        if !foreign.is_empty() && self.top_up(given, context.dated()).is_none() {
             let payment = Payment {
                 reference: reference.to_owned(),
                 share: given.paid_kopecks,
@@ -203,7 +207,7 @@ impl Case {
                 |one: &&Payment| !one.is_same(&payment) && self.claim_on(one).standing != Standing::Disputed;
             let (others, due) = (
                 foreign.iter().filter(counts).map(|one| one.share).sum::<u64>(),
-                self.fee(context.catalogue).map_or(0, |fee| fee.kopecks),
+                self.fee(context.dated()).map_or(0, |fee| fee.kopecks),
             );
             // It may be the same money under another reference, which must not become refundable.
             if others >= due && foreign.iter().all(|one| !one.is_same(&payment)) {
@@ -221,7 +225,7 @@ impl Case {
             let replaces = Vec::from_iter(own.iter().map(|one| one.reference.as_str())).join(", ");
             return self.pay(&PaymentChange { payment, replaces, ..PaymentChange::default() }, context);
         }
-        if let Some(payment) = self.top_up(given, context.catalogue) {
+        if let Some(payment) = self.top_up(given, context.dated()) {
             return self.pay(&PaymentChange { payment, ..PaymentChange::default() }, context);
         }
         self.expect_covered(given.paid_kopecks)?;
@@ -234,13 +238,15 @@ impl Case {
             paid_kopecks: given.paid_kopecks,
             checked: given.checked && !reference.is_empty(),
         };
-        let assessed = self.assess(
-            fee,
-            &self.requirements_on(service, check::today(&self.root.office, context)),
-            &record,
-            0,
-        );
-        if !reference.is_empty() && assessed.status == FeeStatus::Due {
+        let today = check::today(&self.root.office, context);
+        let under =
+            |service: &Service, fee| self.assess(fee, &self.requirements_on(service, today), &record, 0);
+        let assessed = under(service, fee);
+        // A sum that was right for the draft's earlier edition is a part payment.
+        let was_enough = self.stored_service(context.catalogue).is_some_and(|earlier| {
+            earlier.details.fee.as_ref().is_some_and(|fee| under(earlier, fee).status != FeeStatus::Due)
+        });
+        if !reference.is_empty() && assessed.status == FeeStatus::Due && !was_enough {
             return Err(refuse(FEE_UNDERPAID)
                 .with("due_kopecks", assessed.kopecks.to_string())
                 .with("paid_kopecks", record.paid_kopecks.to_string()));

@@ -13,12 +13,16 @@ use crate::{
         Outcome, Reply, Root, Stamp, State, Suspension, check, correspondence::Correspondences,
         deadlines::TermContext, decide::done, listing::listed, part_name, put, routes, timers,
     },
-    catalogue::{CatalogueError, Deadline, ServiceDeadlines},
+    catalogue::{CatalogueError, Dated, Deadline, Service, ServiceDeadlines},
+    checked::Checked,
     entity::{Context, Decision, EntityRef, Kind, PartName, Principal, Refusal, Row, Send},
     level, limits,
     message::Message,
     people::Applicant,
-    refusal::{IMPORT_CONFLICT, IMPORT_IN_USE, IMPORT_INVALID, OFFICE_UNKNOWN, SERVICE_UNKNOWN, refuse},
+    refusal::{
+        EDITION_ASSUMED, IMPORT_CONFLICT, IMPORT_IN_USE, IMPORT_INVALID, OFFICE_UNKNOWN, SERVICE_UNKNOWN,
+        refuse,
+    },
     rows,
     time::{local_hour_ms, plus_days},
     typed::place_key,
@@ -93,6 +97,29 @@ fn invalid(field: &str, russian: &str, english: &str) -> Refusal {
 impl OldCase {
     fn applicants(&self) -> impl Iterator<Item = &Applicant> {
         std::iter::once(&self.applicant).chain(&self.others)
+    }
+
+    /// Returns the edition under which the case was accepted, and a warning if that is a guess among several.
+    fn edition<'a>(&self, dated: Dated<'a>) -> Result<(&'a Service, Option<String>), Refusal> {
+        let (catalogue, code) = (dated.catalogue, self.service.as_str());
+        let unknown = || refuse(SERVICE_UNKNOWN).with("service", code);
+        // The service may no longer be offered, but its open cases must be finished.
+        let present =
+            dated.in_force(&self.office, code).or_else(|| catalogue.service(code)).ok_or_else(unknown)?;
+        let (then, is_known) = match catalogue.service_as_of(code, self.accepted_on) {
+            Checked::Yes(service) => (service, true),
+            Checked::No => return Err(unknown()),
+            Checked::Unknown(_) => {
+                (catalogue.earliest_edition(code, self.accepted_on).ok_or_else(unknown)?, false)
+            }
+        };
+        // The row's state belongs to today's route.
+        let fits = |one: &&Service| {
+            one.details.edition >= then.details.edition && one.details.route == present.details.route
+        };
+        let service = catalogue.editions(code).find(fits).unwrap_or(present);
+        let is_guess = !is_known && service.details.edition != present.details.edition;
+        Ok((service, is_guess.then(|| EDITION_ASSUMED.code.to_owned())))
     }
 
     fn check(&self, today: Date, context: &Context<'_>) -> Result<(), Refusal> {
@@ -185,6 +212,7 @@ impl OldCase {
             State::ResultReceived => Lifecycle::ResultReceived { reference: String::new() },
             State::Refused => Lifecycle::Refused { reason: self.reason.clone(), reference: String::new() },
             State::ReadyForIssue => {
+                // Ignored: the recount that follows a new calendar fills it in.
                 let stored = || place.last_day(&place.service.storage.as_ref()?.term, since).ok();
                 Lifecycle::ReadyForIssue { since_ms, outcome, keep_until: self.until.or_else(stored) }
             }
@@ -205,6 +233,7 @@ impl OldCase {
             place.catalogue.service_deadlines(place.service, self.accepted_on, &place.office.region);
         let deadlines = match self.deadline {
             Some(date) => {
+                // Ignored: the row's own deadline holds.
                 let usual = counted.ok().filter(|own| own.ready.date == date).map(|own| own.execution.date);
                 let [execution, ready] = [self.decide_by.or(usual).unwrap_or(date).min(date), date]
                     .map(|date| Deadline { date, provisional: None });
@@ -227,7 +256,7 @@ impl OldCase {
             catalogue_version: place.catalogue.version(),
             deadlines,
             verified: self.deadline.is_some() || place.service.term_verified(),
-            // The calendar of an earlier year may be missing.
+            // Ignored: the calendar of an earlier year may be missing.
             transfer: place.transfer_day(self.accepted_on).ok().flatten(),
         })
     }
@@ -320,20 +349,14 @@ impl Case {
         let office = context.directory.office(&old.office);
         let office = office.ok_or_else(|| refuse(OFFICE_UNKNOWN).with("office", old.office.as_str()))?;
         let today = check::today(&old.office, context);
-        // The service may no longer be offered, but its open cases must be finished.
-        let service = catalogue.service_on(&old.service, today).or_else(|| catalogue.service(&old.service));
-        let service = service.ok_or_else(|| refuse(SERVICE_UNKNOWN).with("service", old.service.as_str()))?;
-        // The row's state belongs to today's route.
-        let service = catalogue
-            .service_as_of(&old.service, old.accepted_on)
-            .filter(|own| own.details.route == service.details.route)
-            .unwrap_or(service);
+        let (service, doubt) = old.edition(context.dated())?;
         let place = TermContext { catalogue, office, service };
         old.check(today, context)?;
         let mut opening = Opening::new(&old.office, &old.service, old.applicants().cloned());
         opening.details.note.clone_from(&old.note);
         // The other system has accepted these details, so their errors are only warnings.
-        let warnings = check::corrected(&opening.applicants, &opening.applicants, today, context.level)?;
+        let mut warnings = check::corrected(&opening.applicants, &opening.applicants, today, context.level)?;
+        warnings.extend(doubt);
 
         let (life, due) = (old.life(&place, now_ms)?, old.due(&place, now_ms)?);
         let mut root = Root { life, due: Some(due.clone()), ..Root::default() };

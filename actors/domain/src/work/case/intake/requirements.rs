@@ -3,9 +3,8 @@
 //! Nothing here is stored. It follows from the case's edition, its parties, the facts of its answers and its day of acceptance.
 
 use crate::{
-    case::{Case, ExchangeState, GroupState, State, StepKind},
-    catalogue::{Catalogue, DocumentKind, DocumentNeed, Service},
-    exchange::Outcome,
+    case::{Case, GroupState, State, StepKind},
+    catalogue::{Dated, DocumentKind, DocumentNeed, Service},
     people::Applicant,
     time::local_date,
 };
@@ -44,7 +43,7 @@ impl Case {
     }
 
     /// Returns the payer's position among the applicants, from 1.
-    pub fn payer(&self, catalogue: &Catalogue) -> usize {
+    pub fn payer(&self, catalogue: Dated<'_>) -> usize {
         self.service(catalogue).map_or(0, |service| self.requirements(service).payer) + 1
     }
 
@@ -73,22 +72,6 @@ impl Case {
     /// Returns the last day for missing documents: the day on which the case must go to the authority, or else be decided.
     pub fn documents_due(&self) -> Option<Date> {
         self.root.due.as_ref().map(|due| due.transfer.unwrap_or(due.deadlines.execution.date))
-    }
-
-    /// Returns the first installed kind of each list of requests that has no answer yet.
-    pub fn awaited_requests(&self, catalogue: &Catalogue) -> Vec<String> {
-        let Some(service) = self.service(catalogue) else { return Vec::new() };
-        let is_answered = |kinds: &[String]| {
-            self.exchanges().any(|one| {
-                kinds.contains(&one.kind)
-                    && self.is_about_party(one.number)
-                    && matches!(one.state, ExchangeState::Closed { outcome: Outcome::Answered, .. })
-            })
-        };
-        let needs = self.requirements(service);
-        let open = needs.requests().filter(|kinds| !is_answered(kinds));
-        open.filter_map(|kinds| kinds.iter().find(|kind| self.requestable(kind, catalogue).is_ok()).cloned())
-            .collect()
     }
 
     /// Returns true if the case is accepted, and neither its papers nor its files have left for the authority.

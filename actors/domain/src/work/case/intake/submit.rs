@@ -11,7 +11,7 @@ use crate::{
         get,
         scans::{Action, Change},
     },
-    catalogue::Catalogue,
+    catalogue::Dated,
     entity::{Context, Decision, Entity, EventMeta, Principal, Refusal},
     file::FileRef,
     refusal::{CASE_LIMIT, CASE_STEP_IMPOSSIBLE, FIELD_INVALID, KEY_REUSED, refuse},
@@ -71,7 +71,7 @@ impl Case {
         &self,
         submission: &Submission,
         by: &Principal,
-        catalogue: &Catalogue,
+        catalogue: Dated<'_>,
     ) -> Result<(Vec<Command>, Vec<u32>), Refusal> {
         let (opening, mut commands) = (&submission.opening, Vec::new());
         if submission.documents.len() > BATCH_MAX {
@@ -107,12 +107,15 @@ impl Case {
             // An accepted case is only compared. A draft also follows a new edition with its answers.
             let is_new = |json: &[u8]| {
                 self.state() == State::Draft && !submission.is_final
+                    // Ignored: the only error is that the bytes differ.
                     || self.answers().is_none_or(|own| own.body.verify(json).is_err())
             };
             let answers = opening.answers.clone().filter(|answers| is_new(&answers.json.0));
             commands.extend(answers.map(|answers| Command::PutAnswers(Box::new(answers))));
         }
 
+        let service =
+            self.service(catalogue).or_else(|| catalogue.in_force(&opening.office, &opening.service));
         let is_own = |one: &&Document| {
             if by.kind == "operator" { one.added_by.kind == by.kind } else { one.added_by == *by }
         };
@@ -120,7 +123,7 @@ impl Case {
         let (mut numbers, mut added, mut last) = (Vec::new(), Vec::new(), self.root.documents_last);
         for wanted in &submission.documents {
             let SubmittedDocument { kind, form, handling, sheets, reference, note, files } = wanted.clone();
-            let kind = check::document_kind(&kind, catalogue.service(&opening.service)).0;
+            let kind = check::document_kind(&kind, service).0;
             let has_files = |number| {
                 files.is_empty()
                     || get(&self.scans, number).is_some_and(|scan| {
@@ -176,8 +179,7 @@ impl Case {
         removes: bool,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        let (mut commands, documents) =
-            self.plan(submission, &context.origin.principal, context.catalogue)?;
+        let (mut commands, documents) = self.plan(submission, &context.origin.principal, context.dated())?;
         commands.retain(|command| removes || !matches!(command, Command::RemoveDocument { .. }));
         let meta = EventMeta { time_ms: context.now_ms, origin: context.origin.clone() };
         let (mut case, mut decision, mut all) = (self.clone(), done(Vec::new(), Reply::None), Vec::new());

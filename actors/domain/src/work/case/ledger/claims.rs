@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     case::{Case, Event, Reply, State, amend::explained},
-    catalogue::Catalogue,
+    catalogue::Dated,
     entity::{Context, Decision, Principal, Refusal},
     level,
     mutants::{self, Fault},
@@ -109,7 +109,7 @@ impl Case {
     }
 
     /// Returns the id of the party that pays now, or 0 if there is none.
-    fn payer_id(&self, catalogue: &Catalogue) -> u32 {
+    fn payer_id(&self, catalogue: Dated<'_>) -> u32 {
         self.parties().get(self.payer(catalogue) - 1).map_or(0, |party| party.id)
     }
 
@@ -129,7 +129,7 @@ impl Case {
                 reference: payment.reference.clone(),
                 standing: Standing::Claimed,
                 claimed_ms: context.now_ms,
-                payer: after.payer_id(context.catalogue),
+                payer: after.payer_id(context.dated()),
                 reporter: Some(context.origin.principal.clone()),
             };
             // The annulled case has given this share out of its granted money.
@@ -153,7 +153,7 @@ impl Case {
                 standing,
                 claimed_ms,
                 payer: if known.payer == 0 && !has_former {
-                    self.payer_id(context.catalogue)
+                    self.payer_id(context.dated())
                 } else {
                     known.payer
                 },
@@ -166,7 +166,7 @@ impl Case {
     }
 
     /// Returns how much of a payment this case holds against others. Money whose refund was applied for is gone in any case.
-    fn held_of(&self, payment: &Payment, yields_if_void: bool, catalogue: &Catalogue) -> u64 {
+    fn held_of(&self, payment: &Payment, yields_if_void: bool, catalogue: Dated<'_>) -> u64 {
         let is_disputed = self.claim_on(payment).standing == Standing::Disputed;
         if is_disputed || yields_if_void && self.is_void() {
             self.kept_of(payment).min(self.balance(catalogue).applied)
@@ -196,11 +196,11 @@ impl Case {
     }
 
     /// Returns the cases that do not leave this one its share of a payment.
-    pub fn rivals<'a>(&self, own: &Payment, others: &'a [Self], catalogue: &Catalogue) -> Vec<&'a Self> {
+    pub fn rivals<'a>(&self, own: &Payment, others: &'a [Self], catalogue: Dated<'_>) -> Vec<&'a Self> {
         self.rivals_for(own, others, |other, payment| other.held_of(payment, true, catalogue))
     }
 
-    fn verdicts(&self, claimants: &Claimants, catalogue: &Catalogue) -> Vec<Verdict> {
+    fn verdicts(&self, claimants: &Claimants, catalogue: Dated<'_>) -> Vec<Verdict> {
         let judge = |payment: Payment| Verdict {
             claimed_ms: self.claim_on(&payment).claimed_ms,
             is_granted: !claimants.is_cut && self.rivals(&payment, &claimants.cases, catalogue).is_empty(),
@@ -221,7 +221,7 @@ impl Case {
 
     /// Plans the verdicts on the unjudged payments. `claimants` must have been read after this case. Other cases first give up what
     /// this one is granted, so that they cannot refund it.
-    pub fn plan_verdicts(&self, claimants: &Claimants, catalogue: &Catalogue) -> Plan {
+    pub fn plan_verdicts(&self, claimants: &Claimants, catalogue: Dated<'_>) -> Plan {
         let (mut plan, mut rest) = (Plan::new(), claimants.clone());
         for own in self.unjudged() {
             for other in self.rivals(&own, &claimants.cases, catalogue) {
@@ -260,7 +260,7 @@ impl Case {
 
     /// Plans that other cases claim their disputed shares of this case's payments again, where those fit now. The cases of a batch
     /// get their new shares one after the other, so the first may have been disputed by the old share of the next.
-    pub fn plan_reclaims(&self, claimants: &Claimants, catalogue: &Catalogue) -> Plan {
+    pub fn plan_reclaims(&self, claimants: &Claimants, catalogue: Dated<'_>) -> Plan {
         let (own, mut plan) = (self.payments(), Plan::new());
         for other in claimants.cases.iter().filter(|other| {
             other.id != self.id && !other.is_void() && !other.is_blocked() && !claimants.is_cut
@@ -281,7 +281,7 @@ impl Case {
     /// Returns the case as it would be after its verdicts. Readers use it for payments that have none, such as all below feature
     /// level 12.
     #[must_use]
-    pub fn as_judged(mut self, claimants: &Claimants, catalogue: &Catalogue) -> Self {
+    pub fn as_judged(mut self, claimants: &Claimants, catalogue: Dated<'_>) -> Self {
         for Verdict { reference, is_granted, .. } in self.verdicts(claimants, catalogue) {
             let standing = if is_granted { Standing::Granted } else { Standing::Disputed };
             if let Some(entry) = self.restated(&reference, |claim| Claim { standing, ..claim }) {
@@ -307,12 +307,12 @@ impl Case {
             });
             decision.events.extend(entry.map(Event::from));
         }
-        decision.reply = self.after(&decision, context).judged_reply(context.catalogue);
+        decision.reply = self.after(&decision, context).judged_reply(context.dated());
         decision
     }
 
     /// Returns the reply that says what the case's payments come to.
-    pub fn judged_reply(&self, catalogue: &Catalogue) -> Reply {
+    pub fn judged_reply(&self, catalogue: Dated<'_>) -> Reply {
         Reply::Judged {
             fee: self.fee(catalogue),
             paid_kopecks: self.paid_kopecks(),
@@ -326,7 +326,7 @@ impl Case {
         applied: u64,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        if !self.is_void() || self.balance(context.catalogue).applied != applied {
+        if !self.is_void() || self.balance(context.dated()).applied != applied {
             return Err(changed());
         }
         let entry = self.restated(reference, |claim| Claim { standing: Standing::Disputed, ..claim });
@@ -359,7 +359,7 @@ impl Case {
             )
         })?;
         let mut decision = Decision { events: vec![entry.into()], ..nothing() };
-        decision.reply = self.after(&decision, context).judged_reply(context.catalogue);
+        decision.reply = self.after(&decision, context).judged_reply(context.dated());
         Ok(decision)
     }
 
@@ -394,7 +394,7 @@ impl Case {
         &self,
         after: &Self,
         others: &[Self],
-        catalogue: &Catalogue,
+        catalogue: Dated<'_>,
     ) -> Result<(), Refusal> {
         let old = self.payments();
         for payment in after.payments() {

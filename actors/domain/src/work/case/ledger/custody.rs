@@ -71,7 +71,7 @@ pub struct Ticks {
 }
 
 impl Document {
-    fn is_paper(&self) -> bool {
+    pub(crate) fn is_paper(&self) -> bool {
         self.handling != DocumentHandling::Shown && self.added_by.kind == "operator" && self.kind != RESULT
     }
 
@@ -88,7 +88,7 @@ impl Case {
     }
 
     /// Returns the last sending, unless a channel took the set and left its paper behind.
-    fn paper_sending(&self) -> Option<&StepRecord> {
+    pub(crate) fn paper_sending(&self) -> Option<&StepRecord> {
         self.sending_step().filter(|record| !matches!(&record.step, Step::SendToAuthority { register_number } if self.exchanges().any(|one| one.channel == *register_number)))
     }
 
@@ -209,7 +209,8 @@ impl Case {
     ) -> Vec<Event> {
         use Holder::{Authority, Centre};
         let own = if let Some(case::Command::Ledger(own)) = command { Some(&**own) } else { None };
-        let is_explicit = own.is_some_and(|own| !matches!(own, Command::Step { .. }));
+        let is_explicit =
+            own.is_some_and(|own| !matches!(own, Command::Step { .. } | Command::ConfirmDelivery { .. }));
         let is_unchanged =
             after.root.steps_last == self.root.steps_last && after.placement() == self.placement();
         // A revocation says that nothing has moved, and a visitor who is turned away keeps their papers.
@@ -239,7 +240,7 @@ impl Case {
         for (item, read) in after.papers() {
             let (document, last) = (after.document_of(item), self.last_move(item));
             let stays = document
-                .and_then(|one| after.service(context.catalogue)?.document(&one.kind))
+                .and_then(|one| after.service(context.dated())?.document(&one.kind))
                 .is_some_and(|kind| kind.set == InSet::Never);
             let is_missed = last
                 .zip(self.decision())

@@ -9,6 +9,7 @@ pub mod money;
 mod moves;
 pub mod plans;
 pub mod rehearsal;
+pub mod results;
 pub mod subject;
 
 use crate::{
@@ -17,8 +18,9 @@ use crate::{
         copies::payment_key,
         decide::{done, known},
     },
-    catalogue::Term,
+    catalogue::{Dated, Term},
     entity::{Context, Decision, Refusal},
+    level,
     people::applicant_key,
     refusal::{CASE_LIMIT, refuse},
     rows::ApplicantKey,
@@ -58,6 +60,12 @@ pub enum Command {
     Yield { reference: String, applied: u64 },
     /// Has a disputed payment judged again, or lets a head grant it. The reply is [`Reply::Judged`].
     SettleDispute { reference: String, overrule: bool },
+    /// Sets the result documents that belong to the decision in force.
+    NameResult { documents: Vec<u32> },
+    /// An outside system has delivered these documents to a party.
+    ConfirmDelivery { party: u32, documents: Vec<u32> },
+    /// A head lets the case go on without a required request that cannot be sent.
+    WaiveRequest { kind: String, reason: String },
 }
 
 impl From<Command> for case::Command {
@@ -104,6 +112,10 @@ pub enum List {
     Claimed,
     /// An office's cases with a disputed payment that they need.
     Disputed,
+    /// The cases whose decision an authority has yet to issue.
+    ToIssue,
+    /// An office's orders without papers, which end by themselves unless their delivery is confirmed.
+    Undelivered,
 }
 
 impl List {
@@ -145,6 +157,12 @@ pub enum Entry {
     Judged(Claim),
     /// The answers with this body number were given before a party left.
     AnswersOutdated(u64),
+    Decided(results::Decided),
+    /// A required request was waived. Only the history keeps the reason.
+    Waived {
+        kind: String,
+        reason: String,
+    },
 }
 
 impl From<Entry> for Event {
@@ -167,6 +185,11 @@ pub struct Ledger {
     /// The body number of the last answers that were given before a party left, or 0.
     #[serde(with = "Since::<12>")]
     pub outdated_answers: u64,
+    #[serde(with = "Since::<12>")]
+    pub decided: Option<results::Decided>,
+    /// The kinds of the required requests that a head has waived.
+    #[serde(with = "Since::<12>")]
+    pub waived: Vec<String>,
 }
 
 impl Case {
@@ -193,6 +216,8 @@ impl Case {
                 }
             }
             Entry::AnswersOutdated(number) => ledger.outdated_answers = number,
+            Entry::Decided(decided) => ledger.decided = Some(decided),
+            Entry::Waived { kind, .. } => ledger.waived.push(kind),
         }
     }
 
@@ -248,6 +273,11 @@ impl Case {
             Command::SettleDispute { reference, overrule } => {
                 self.settle_dispute(reference, *overrule, context)
             }
+            Command::NameResult { documents } => self.name_result(documents),
+            Command::ConfirmDelivery { party, documents } => {
+                self.confirm_delivery(*party, documents, context)
+            }
+            Command::WaiveRequest { kind, reason } => self.waive_request(kind, reason, context),
             Command::Give { to, shares } => self.give(to, shares, context),
             Command::Take { from, shares } => self.take(from, shares, context),
             Command::Move { items, to, note, seen } => self.move_papers(items, to, note, *seen, context),
@@ -263,12 +293,33 @@ impl Case {
         }
     }
 
+    pub(crate) fn is_on(&self, list: List, owner: &str) -> bool {
+        let keys = &self.ledger().lists.keys;
+        !keys.is_empty() && keys.contains(&list.key(owner))
+    }
+
+    /// Returns the list on which the case awaits the delivery of its result, with that list's owner.
+    fn delivery_list<'a>(&'a self, catalogue: Dated<'a>, level: u32) -> Option<(List, &'a str)> {
+        if !level::allows(level, level::DELIVERIES) {
+            None
+        } else if self.awaits_authoritys_issue() {
+            Some((List::ToIssue, &self.service(catalogue)?.authority))
+        } else {
+            self.is_paperless_order(catalogue).then_some((List::Undelivered, &self.root.office))
+        }
+    }
+
+    /// Returns true if the case has awaited its delivery since a lower feature level, and is on no list for that yet.
+    pub fn lacks_delivery_list(&self, catalogue: Dated<'_>, level: u32) -> bool {
+        self.delivery_list(catalogue, level).is_some_and(|(list, owner)| !self.is_on(list, owner))
+    }
+
     /// Returns the entry that puts the case on the lists on which it belongs.
     pub(crate) fn relist(&self, context: &Context<'_>) -> Option<Event> {
         let (office, batch) = (self.holding_office(), &self.root.details.batch);
         let owes_papers = self.state().is_over() && self.papers().any(|(item, _)| self.is_owed(item));
         let sends = self.is_at_authority() && self.papers().any(|(item, _)| self.must_follow(item));
-        let authority = self.service(context.catalogue).map_or("", |service| &service.authority);
+        let authority = self.service(context.dated()).map_or("", |service| &service.authority);
         let lists = [
             (List::ToReturn, office, owes_papers),
             (List::ToSend, office, sends),
@@ -280,6 +331,8 @@ impl Case {
         let references =
             self.root.fee.iter().flat_map(|fee| fee.reference.split(',').take(money::PAYMENTS_MAX).skip(1));
         let keys = lists.into_iter().filter(|(_, _, is_on)| *is_on).map(|(list, owner, _)| list.key(owner));
+        let keys = keys
+            .chain(self.delivery_list(context.dated(), context.level).map(|(list, owner)| list.key(owner)));
         let keys = keys.chain(self.exchanges().map(|exchange| List::Channel.key(&exchange.channel)));
         let lists = Lists { keys: keys.chain(references.filter_map(payment_key)).collect(), owes_papers };
         (lists != self.ledger().lists).then(|| Entry::Listed(lists).into())

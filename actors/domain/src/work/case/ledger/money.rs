@@ -8,9 +8,10 @@
 use super::{Entry, nothing};
 use crate::{
     case::{
-        Case, Event, FeeRecord, FeeStatus, Reply, State, amend::explained, copies::payment_key, prints::Print,
+        Case, CaseFee, Event, FeeRecord, FeeStatus, Reply, State, amend::explained, copies::payment_key,
+        prints::Print,
     },
-    catalogue::Catalogue,
+    catalogue::Dated,
     entity::{Context, Decision, Refusal},
     level, limits,
     mutants::{self, Fault},
@@ -155,7 +156,7 @@ impl Case {
         }
     }
 
-    pub fn balance(&self, catalogue: &Catalogue) -> Balance {
+    pub fn balance(&self, catalogue: Dated<'_>) -> Balance {
         match self.fee(catalogue) {
             Some(fee) if fee.status == FeeStatus::Unassessed => {
                 Balance { unpaid: 0, ..self.balance_for(u64::MAX) }
@@ -215,7 +216,7 @@ impl Case {
             decision.events.push(Entry::Money(money).into());
         }
         decision.reply =
-            self.after(&decision, context).fee(context.catalogue).map_or(Reply::None, Reply::FeeRecorded);
+            self.after(&decision, context).fee(context.dated()).map_or(Reply::None, Reply::FeeRecorded);
         Ok(decision)
     }
 
@@ -225,7 +226,7 @@ impl Case {
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         let (mut money, mut new) = (self.money(), change.payment.clone());
-        let (_, fee) = self.listed_fee(context.catalogue)?;
+        let (_, fee) = self.listed_fee(context.dated())?;
         let exemption = change.exemption.as_ref().map(|code| fee.exemption(code)).transpose()?;
         let invalid =
             |field, russian, english| Err(explained(FIELD_INVALID, russian, english).with(field, english));
@@ -288,7 +289,14 @@ impl Case {
             Some(kopecks) => money.assessed = (kopecks > 0).then(|| (self.value_fact().to_owned(), kopecks)),
             None => {}
         }
-        self.store_money(money, exemption, context)
+        let mut decision = self.store_money(money, exemption, context)?;
+        if decision.reply == Reply::None {
+            // The draft's service has become free.
+            let (exemption, reference) = (String::new(), String::new());
+            decision.reply =
+                Reply::FeeRecorded(CaseFee { kopecks: 0, exemption, status: FeeStatus::Exempt, reference });
+        }
+        Ok(decision)
     }
 
     pub(super) fn cancel_refund(&self, print: u32, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
@@ -315,7 +323,7 @@ impl Case {
         let mut money = self.money();
         let before = money.given.remove(to).unwrap_or_default();
         // A plan gives disputed money only to the draft that holds it.
-        let balance = self.balance(context.catalogue);
+        let balance = self.balance(context.dated());
         if sum(shares).saturating_sub(sum(&before)) > balance.refundable + balance.disputed {
             return Err(changed());
         }

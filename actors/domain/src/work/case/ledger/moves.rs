@@ -169,8 +169,7 @@ impl Case {
         while self.after(&decision, context).decision().is_some() {
             self.then_undo(&mut decision, why, context)?;
         }
-        let (case, place) =
-            (self.after(&decision, context), self.term_context(context.catalogue, context.directory)?);
+        let (case, place) = (self.after(&decision, context), self.term_context(context.dated())?);
         let until = place.last_day(term, place.date(context.now_ms))?;
         if case.root.due.as_ref().is_some_and(|due| due.deadlines.execution.date < until) {
             // The extension hides no delay if the result came in time.

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     case::{Case, Command, State, Step, amend::explained, notices::Addresses},
-    catalogue::Catalogue,
+    catalogue::Dated,
     entity::{Principal, Refusal},
     refusal::{CORRECTION_IMPOSSIBLE, FIELD_INVALID},
 };
@@ -261,7 +261,7 @@ impl Case {
     }
 
     /// Plans that a draft continues this annulled case. It takes as much money as it needs, if both fees have the same payee.
-    pub fn plan_move(&self, draft: &Self, catalogue: &Catalogue) -> Result<Plan, Refusal> {
+    pub fn plan_move(&self, draft: &Self, catalogue: Dated<'_>) -> Result<Plan, Refusal> {
         self.restrictions().expect_unblocked()?;
         if !self.is_annulled() || draft.moved_from().is_some_and(|from| from != self.id()) {
             return Err(explained(
@@ -270,6 +270,7 @@ impl Case {
                 "A draft can continue only one annulled case",
             ));
         }
+        // Ignored: a case without a fee takes no money, and the money stays refundable.
         let fits = self.listed_fee(catalogue).ok().zip(draft.listed_fee(catalogue).ok()).is_some_and(
             |((old, from), (new, to))| match (&from.payee, &to.payee) {
                 (Some(from), Some(to)) => (&from.inn, &from.kbk) == (&to.inn, &to.kbk),

@@ -146,7 +146,7 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
         // An outside system learns nothing about other cases. Its report is disputed instead.
         if self.is_staff() && before.payments() != after.payments() {
             let others = self.current(self.cases.claimants(after).map_err(Stop::Unread)?.cases);
-            before.expect_unrefunded(after, &others, self.context.catalogue).map_err(Stop::Forbidden)?;
+            before.expect_unrefunded(after, &others, self.context.dated()).map_err(Stop::Forbidden)?;
         }
         let has_ended = before.is_open() && !after.is_open();
         let is_accepted =
@@ -178,6 +178,7 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
     }
 
     fn works_on(&self, case: &Case) -> bool {
+        // Ignored: a refusal is the answer no.
         self.is_staff() && access::officer_of(self.context, case.acting_office(self.context)).is_ok()
     }
 

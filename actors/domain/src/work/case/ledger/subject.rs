@@ -37,6 +37,7 @@ fn shared_sources(kind: &DataKind, body: &Value, applicant: &Applicant) -> Optio
         let Some((source, sent)) = source_of(&field.fill).zip(body.get(&field.name)) else { continue };
         let Some(own) = of_applicant(applicant, source)
             .filter(|own| !own.is_empty())
+            // Ignored: a value that the field rejects cannot have been sent, so it proves nothing.
             .and_then(|own| field.holds.read(&own).ok())
         else {
             continue;

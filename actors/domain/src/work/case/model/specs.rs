@@ -62,6 +62,14 @@ rows! { Command {
             completes(&[]).since(level::CLAIMS),
         Self::Ledger(own) if matches!(**own, ledger::Command::SettleDispute { .. }) =>
             completes(&[Method::SettleDispute]).since(level::CLAIMS),
+        Self::Ledger(own) if matches!(**own, ledger::Command::NameResult { .. }) =>
+            completes(&[Method::NameResult]).since(level::DELIVERIES),
+        Self::Ledger(own) if matches!(**own, ledger::Command::ConfirmDelivery { .. }) =>
+            completes(&[Method::ConfirmDelivery]).since(level::DELIVERIES),
+        Self::Ledger(own) if matches!(**own, ledger::Command::WaiveRequest { .. }) =>
+            completes(&[Method::WaiveRequest]).since(level::DELIVERIES),
+        Self::Authority(action) if matches!(**action, crate::case::authority::AuthorityAction::Issue { .. }) =>
+            completes(&[Method::HandleAuthoritySet]).since(level::DELIVERIES),
         Self::Ledger(_) => completes(&[Method::TakeStep]).since(level::LEDGERS),
         Self::Authority(action) if matches!(**action, crate::case::authority::AuthorityAction::Suspend { .. }) =>
             completes(&[Method::HandleAuthoritySet]).since(level::LEDGERS),

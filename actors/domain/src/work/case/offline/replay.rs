@@ -19,7 +19,7 @@ use crate::case::ledger;
 use crate::{
     case::{
         Case, Command, Event, FeeRecord, Lifecycle, LinkAnswer, Marker, Reply, Root, State, Step, StepKind,
-        StepRecord, Stepped, check,
+        StepRecord, Stepped,
         decide::{done, known},
         officer::is_done,
         routes::leads_to,
@@ -148,6 +148,7 @@ impl Case {
         // The office may have accepted a draft that has since begun to wait for another case.
         if let Some(fact) =
             binding_step(done).filter(|_| self.root.due.is_none() && !self.predecessors().is_empty())
+            // Ignored: the recount that follows a new calendar moves the dates.
             && let Ok(recounted) = self.after(&replay.decision, context).recount(context)
         {
             replay.decision.events.extend(recounted.events);
@@ -269,6 +270,7 @@ impl Case {
         for event in &decision.events {
             if let Event::AnswersPut(stored) = event {
                 let sent =
+                    // Ignored: the only error is that the bytes differ.
                     command.answers().is_some_and(|answers| stored.body.verify(&answers.json.0).is_ok());
                 expect(sent, "answers")?;
             }
@@ -330,7 +332,7 @@ impl Case {
                     }
                     _ => None,
                 });
-                self.put_answers(answers, edition.or_else(|| self.service_due(context)), context)
+                self.put_answers(answers, edition.or_else(|| self.service(context.dated())), context)
             }
             // The office could not see what the cluster has added since.
             Command::Submit(submission) => self.submit(submission, false, context),
@@ -344,6 +346,7 @@ impl Case {
                 Replay { decision, command: Some(command), warning }
             }
             // A ledger's step says more than its record does.
+            // Ignored: the case has taken this step already.
             Err(_)
                 if !matches!(command, Command::Ledger(_))
                     && steps(done).next().is_some_and(|stepped| self.has_taken(&stepped.record)) =>
@@ -522,11 +525,12 @@ impl Case {
             Some(opening) => (&opening.service, &opening.office),
             None => accepted.map(|_| (&self.root.service, &self.root.office))?,
         };
-        let in_force = context.catalogue.service_on(code, check::today(office, context));
+        let in_force = context.dated().in_force(office, code);
         if in_force.is_none_or(|service| !service.active) {
             return Some(Warning::new(ConflictKind::ServiceEnded, true).with("service", code.as_str()));
         }
-        let (due, place) = (accepted?, self.term_context(context.catalogue, context.directory).ok()?);
+        // Ignored: a deadline that cannot be counted stays as the office has promised it.
+        let (due, place) = (accepted?, self.term_context(context.dated()).ok()?);
         let service = in_force?;
         let now = context.catalogue.service_deadlines(service, due.accepted_on, &place.office.region).ok()?;
         (now.ready.date != due.deadlines.ready.date).then(|| {
@@ -561,9 +565,7 @@ impl Case {
         let meta = EventMeta { time_ms: context.now_ms, origin: context.origin.clone() };
         let mut case = self.clone();
         for event in &mut decision.events {
-            if let (Event::Stepped(stepped), Ok(place)) =
-                (&mut *event, case.term_context(context.catalogue, context.directory))
-            {
+            if let (Event::Stepped(stepped), Ok(place)) = (&mut *event, case.term_context(context.dated())) {
                 stepped.due = case.dates_after(stepped, &meta, &place);
                 let (life, due) = (stepped.life.clone(), stepped.due.clone());
                 // If the step stopped the term, check the deadline markers as of its offline time rather than
@@ -586,7 +588,8 @@ impl Case {
         };
         decision.timers.retain(|timer| !of_mark(timer));
         // If the service no longer exists, the timers are those that the office calculated.
-        if case.term_context(context.catalogue, context.directory).is_err() {
+        // Ignored: the only refusals are a missing office or service.
+        if case.term_context(context.dated()).is_err() {
             decision.timers.extend(synced.entry.timers().into_iter().filter(of_mark));
         }
         let mut decision = self.settle(command, decision, context)?;

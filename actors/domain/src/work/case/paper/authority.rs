@@ -10,7 +10,7 @@ use crate::{
         handover::{HandoverEvent, event},
         set::{Medium, Set},
     },
-    catalogue::{Catalogue, Service},
+    catalogue::{Dated, Service},
     directory::{Person, Role},
     entity::{Context, Decision, Refusal},
     refusal::{SET_UNKNOWN, refuse},
@@ -44,6 +44,10 @@ pub enum AuthorityAction {
         ground: String,
         needed: String,
     },
+    /// Confirms that the authority has issued its decision itself.
+    Issue {
+        received_by: String,
+    },
 }
 
 /// An authority's confirmation that a set has arrived.
@@ -55,9 +59,13 @@ pub struct SetReceipt {
 }
 
 impl Case {
-    /// Returns true if the set is with the person's authority and department. It needs only the case's root.
-    pub fn is_with(&self, person: &Person, catalogue: &Catalogue) -> bool {
-        self.is_at_authority() && self.service(catalogue).is_some_and(|service| person.receives(service))
+    /// Returns true if the set is with the person's authority and department, or they have yet to issue their decision. The former
+    /// needs only the case's root.
+    pub fn is_with(&self, person: &Person, catalogue: Dated<'_>) -> bool {
+        self.service(catalogue).is_some_and(|service| {
+            person.receives(service)
+                && (self.is_at_authority() || self.is_on(ledger::List::ToIssue, &service.authority))
+        })
     }
 
     /// Returns the set as the authority has it: the files that a channel delivered, or else the paper with its scans.
@@ -84,7 +92,7 @@ impl Case {
     /// from one that does not exist.
     pub(crate) fn expect_authority_staff(&self, context: &Context<'_>) -> Result<(), Refusal> {
         match context.directory.person(&context.origin.principal.id) {
-            Some(person) if self.is_with(person, context.catalogue) => Ok(()),
+            Some(person) if self.is_with(person, context.dated()) => Ok(()),
             Some(person) if person.role == Role::Authority => Err(refuse(SET_UNKNOWN)),
             Some(_) | None => Err(access::denied(context)),
         }
@@ -110,6 +118,7 @@ impl Case {
                     .then_note(&mut decision, (ledger::Topic::Needed, &needed), context)
                     .map(|()| decision);
             }
+            AuthorityAction::Issue { received_by } => self.issue_by_authority(&received_by)?,
             AuthorityAction::Resume => Step::Resume { note: String::new() },
             AuthorityAction::Return { reason } => Step::ReturnForCorrection { reason },
             AuthorityAction::Result { reference } => Step::ReceiveResult { reference, note: String::new() },

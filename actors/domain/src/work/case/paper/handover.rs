@@ -18,7 +18,7 @@ use crate::{
         routes::leads_to,
         set::{Gap, Medium, SetDocument},
     },
-    catalogue::{Catalogue, GroupSpec, Route},
+    catalogue::{Dated, GroupSpec, Route},
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, Refusal, Send, unexpected},
     file::FileId,
     level,
@@ -97,8 +97,9 @@ pub struct Dispatch {
 }
 
 /// Returns the service's request groups that carry document sets.
-pub fn set_groups<'a>(catalogue: &'a Catalogue, service: &'a str) -> impl Iterator<Item = &'a GroupSpec> {
+pub fn set_groups<'a>(catalogue: Dated<'a>, service: &'a str) -> impl Iterator<Item = &'a GroupSpec> {
     catalogue
+        .catalogue
         .request_groups_of(service)
         .filter(|ask| ask.requests.iter().all(|request| request.kind == SET_KIND))
 }
@@ -135,7 +136,7 @@ impl Case {
 
     /// Returns why the set is on its register despite being incomplete. Empty if it was complete, or was
     /// completed before the handover.
-    pub fn incomplete_reason(&self, catalogue: &Catalogue) -> &str {
+    pub fn incomplete_reason(&self, catalogue: Dated<'_>) -> &str {
         let complete = |service| self.set(service, Medium::Paper).gaps.is_empty();
         let completed = |placement: &&Placement| {
             placement.stands == LineStatus::Listed && self.service(catalogue).is_some_and(complete)
@@ -302,6 +303,7 @@ impl Case {
                 LineStatus::Off
             }
             (LineStatus::Listed, _)
+                // Ignored: whatever keeps the case from leaving takes it off the register.
                 if placement.purpose == Purpose::Sets && after.expect_satisfied(context).is_err() =>
             {
                 LineStatus::Off
@@ -372,7 +374,7 @@ impl Case {
                 if stands == LineStatus::Listed
                     || stands == LineStatus::Off && self.is_blocked() && self.suits(own.purpose) =>
             {
-                let reason = self.incomplete_reason(context.catalogue).to_owned();
+                let reason = self.incomplete_reason(context.dated()).to_owned();
                 let handed = self.hand_over(own, &mut decision, context);
                 handed.map(|stands| Some(Placement { stands, reason, ..own.clone() }))
             }
@@ -425,7 +427,7 @@ impl Case {
             decision.events.push(self.address_to(authority, context)?);
             return Ok(String::new());
         }
-        let service = self.term_context(context.catalogue, context.directory)?.service;
+        let service = self.term_context(context.dated())?.service;
         if service.authority != authority {
             return Err(refuse(AUTHORITY_OTHER).with("authority", service.authority.clone()));
         }
@@ -486,7 +488,7 @@ impl Case {
         if back.ready
             && !self.is_blocked()
             && is_collected_here
-            && !self.after(decision, context).awaits_signature(context.catalogue)
+            && !self.after(decision, context).awaits_signature(context.dated())
             && !leads_to(self.route(), State::ResultReceived, StepKind::MakeReady).is_empty()
         {
             self.then_step(decision, &Step::MakeReady { note: String::new() }, context)?;
@@ -501,7 +503,7 @@ impl Case {
         bodies: &[RequestBody],
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        let is_set = set_groups(context.catalogue, &self.root.service).any(|ask| ask.code == code);
+        let is_set = set_groups(context.dated(), &self.root.service).any(|ask| ask.code == code);
         if is_set && level::allows(context.level, level::DOCUMENTS) {
             return Err(refuse(FIELD_INVALID).with("code", "no ask of a set: SendDocumentSet sends those"));
         }
@@ -515,13 +517,13 @@ impl Case {
     ) -> Result<Decision<Self>, Refusal> {
         known(self)?;
         self.expect_free_for(Purpose::Sets)?;
-        let asks = || set_groups(context.catalogue, &self.root.service);
+        let asks = || set_groups(context.dated(), &self.root.service);
         let ask = asks().find(|ask| ask.code == dispatch.code).ok_or_else(|| {
             let known: Vec<_> = asks().map(|ask| ask.code.as_str()).collect();
             refuse(ASK_UNKNOWN).with("ask", dispatch.code.clone()).with("known", known.join(", "))
         })?;
         self.expect_satisfied_but(Some(&ask.code), context)?;
-        let service = self.term_context(context.catalogue, context.directory)?.service;
+        let service = self.term_context(context.dated())?.service;
         let set = self.set(service, Medium::Channel);
         if let Some(agreement) = context.catalogue.agreement(service) {
             let mut files = set.documents.iter().flat_map(|document| &document.files);

@@ -236,7 +236,7 @@ impl Case {
     pub(crate) fn expect_paper_for(&self, step: StepKind, context: &Context<'_>) -> Result<(), Refusal> {
         match (step, self.route()) {
             // A download needs no paper.
-            _ if step.hands_out() && context.origin.principal.kind == "portal" => Ok(()),
+            _ if step.hands_out() && super::release::delivers_remotely(&context.origin.principal) => Ok(()),
             _ if step.hands_out()
                 && self.last_move(Item::Result).is_some_and(|last| last.to != Holder::Centre) =>
             {
@@ -308,7 +308,7 @@ impl Case {
         decision.events.push(handover::event(HandoverEvent::Placed(delivered)));
         decision.events.push(located(LocationChange::Arrived, office, context)?);
         let is_due = !leads_to(self.route(), self.state(), StepKind::MakeReady).is_empty()
-            && !self.awaits_signature(context.catalogue);
+            && !self.awaits_signature(context.dated());
         if ready && is_due && office == serving(self.issuing_office()) && !self.restrictions().is_blocked() {
             self.then_step(decision, &Step::MakeReady { note: String::new() }, context)?;
         }
@@ -346,6 +346,7 @@ impl Case {
 
     pub(crate) fn relocation(&self, context: &Context<'_>) -> Vec<Event> {
         self.moves_due(context.directory)
+            // Ignored: a move that is refused stays due, so the next recount tries it again.
             .filter_map(|(change, to)| located(change, to, context).ok())
             .collect()
     }

@@ -1,6 +1,7 @@
 //! Where the documents are, and how they reach the authority.
 
 pub mod authority;
+pub(crate) mod delivery;
 pub mod handover;
 pub mod location;
 pub mod release;

@@ -4,8 +4,8 @@ use crate::{
     case::{
         Case, Reply, State, Step, StepKind, amend::explained, decide::done, scans::Scan, signatures::Check,
     },
-    catalogue::Catalogue,
-    entity::{Context, Decision, Refusal},
+    catalogue::Dated,
+    entity::{Context, Decision, Principal, Refusal},
     file::FileRef,
     notice,
     privacy::Party,
@@ -43,14 +43,25 @@ pub enum Way {
 }
 
 impl StepRecord {
+    /// Returns true for a hand-out that no clerk has made: a download, or a delivery that an outside system has confirmed.
     pub(crate) fn is_download(&self) -> bool {
-        self.step.kind().hands_out() && self.stamp.by.kind == "portal"
+        self.step.kind().hands_out() && delivers_remotely(&self.stamp.by)
     }
 }
 
+pub(crate) fn delivers_remotely(by: &Principal) -> bool {
+    ["portal", "connector"].contains(&by.kind.as_str())
+}
+
 impl Case {
-    /// Returns true for a result from before the latest return, or before the revocation of a decision or download.
+    /// Returns true for a result document that must not leave the centre.
     pub fn is_superseded(&self, document: &Document) -> bool {
+        self.is_revoked_result(document) || self.is_unnamed(document)
+    }
+
+    /// Returns true for a result from before the latest return, or before the revocation of a decision or download. Times decide,
+    /// because an offline office's document may be numbered later.
+    pub(crate) fn is_revoked_result(&self, document: &Document) -> bool {
         let supersedes = |record: &&StepRecord| match record.step {
             Step::Revoke { of: StepKind::ReceiveResult | StepKind::ReceiveRefusal, .. } => true,
             Step::Revoke { step, .. } => {
@@ -68,7 +79,7 @@ impl Case {
     }
 
     /// Returns the documents of the current decision, if they may leave by this way now.
-    pub fn release(&self, way: Way, catalogue: &Catalogue) -> Result<Vec<&Document>, Refusal> {
+    pub fn release(&self, way: Way, catalogue: Dated<'_>) -> Result<Vec<&Document>, Refusal> {
         let service = self.service(catalogue);
         // Whoever has applied holds the receipt and the portal's account.
         let is_attorneys = || {
@@ -97,7 +108,7 @@ impl Case {
     }
 
     /// Returns true if a portal may fetch this file as the result or its signature.
-    pub fn releases_result(&self, id: FileId, catalogue: &Catalogue) -> bool {
+    pub fn releases_result(&self, id: FileId, catalogue: Dated<'_>) -> bool {
         let scans = self
             .release(Way::Portal, catalogue)
             .into_iter()
@@ -107,7 +118,7 @@ impl Case {
     }
 
     /// Returns the files of the result with their signatures, if an applicant may download them now.
-    pub fn electronic_result(&self, catalogue: &Catalogue) -> Result<Vec<&FileRef>, Refusal> {
+    pub fn electronic_result(&self, catalogue: Dated<'_>) -> Result<Vec<&FileRef>, Refusal> {
         let files: Option<Vec<_>> = self
             .release(Way::Download, catalogue)?
             .iter()
@@ -140,7 +151,7 @@ impl Case {
         files: &[FileId],
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        if !self.electronic_result(context.catalogue)?.iter().map(|file| &file.id).eq(files)
+        if !self.electronic_result(context.dated())?.iter().map(|file| &file.id).eq(files)
             && !files.is_empty()
         {
             return Err(refuse(RESULT_NOT_ELECTRONIC));

@@ -53,7 +53,7 @@ impl Case {
                 "The result was made for the present applicant, so nobody can take their place. Ask a head to annul the case, and take a new application",
             ));
         }
-        let service = self.service(context.catalogue);
+        let service = self.service(context.dated());
         let alike = self.applicants.iter().zip(applicants).all(|(before, after)| before.is_like(after));
         if applicants.len() != self.applicants.len() || !alike {
             let is_justified = self.is_correctable()
@@ -77,6 +77,7 @@ impl Case {
         if let Some(service) = service {
             for (before, after) in pairs() {
                 // An attorney who was accepted stays accepted, but nobody else becomes one against the rules.
+                // Ignored: the refusal says only that the earlier attorney was such an exception.
                 if check::expect_represented(before, service).is_ok() {
                     check::expect_represented(after, service)?;
                 }

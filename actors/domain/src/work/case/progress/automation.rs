@@ -12,11 +12,12 @@ use crate::{
         scans::{Action, Change, Check},
         work::Cause,
     },
-    catalogue::{Catalogue, Route},
+    catalogue::{Dated, Route},
     entity::{Context, Decision, Refusal},
     file::FileRef,
+    level,
     people::Applicant,
-    refusal::{CASE_STEP_IMPOSSIBLE, refuse},
+    refusal::{CASE_STEP_IMPOSSIBLE, REQUEST_UNCHECKED, refuse},
 };
 use okno_application::documents::RESULT;
 use serde::{Deserialize, Serialize};
@@ -68,6 +69,14 @@ impl Case {
                 .any(|record| record.step.kind() == StepKind::ReceiveResult && record.stamp.by.kind == "node")
     }
 
+    /// Returns true if an automatic result's files were revoked with their download, so that a new request makes new ones.
+    pub(crate) fn has_lost_its_result(&self, context: &Context<'_>) -> bool {
+        level::allows(context.level, level::DELIVERIES)
+            && (self.route(), self.state()) == (Route::Automatic, State::ReadyForIssue)
+            && self.has_automatic_result()
+            && self.result_files().next().is_none()
+    }
+
     /// Returns the latest request group for the result, unless the case was returned for correction after it.
     pub(crate) fn result_group(&self) -> Option<&RequestGroup> {
         let group = self.request_groups().filter(|group| group.code == RESULT_GROUP).last()?;
@@ -89,6 +98,13 @@ impl Case {
                 let group = self.result_group().filter(|group| group.state != GroupState::Open)?;
                 Task::Finish(self.exchanges().find(|exchange| exchange.asking == group.number)?)
             }
+            (Route::Automatic, State::ReadyForIssue) => {
+                let decided_ms = self.decision()?.stamp.at_ms;
+                let group = self
+                    .result_group()
+                    .filter(|group| group.state != GroupState::Open && group.asked_ms > decided_ms)?;
+                Task::Finish(self.exchanges().find(|exchange| exchange.asking == group.number)?)
+            }
             _ => return None,
         };
         (!self.has_comment(Cause::Stopped { group: task.group() })).then_some(task)
@@ -96,7 +112,7 @@ impl Case {
 
     /// Returns the task that the leader can do now. An application waits until it is complete, and is an officer's once one has
     /// answered it.
-    pub fn task(&self, catalogue: &Catalogue) -> Option<Task<'_>> {
+    pub fn task(&self, catalogue: Dated<'_>) -> Option<Task<'_>> {
         let is_complete = || {
             self.root.number.is_some()
                 && self.review().is_none()
@@ -118,7 +134,7 @@ impl Case {
             Command::Accept(_) => 0,
             Command::Finish { group, .. } | Command::Stop { group, .. } => *group,
         };
-        if self.task(context.catalogue).is_none_or(|task| task.group() != group) {
+        if self.task(context.dated()).is_none_or(|task| task.group() != group) {
             return Err(refuse(CASE_STEP_IMPOSSIBLE)
                 .with("state", self.state().name())
                 .with("step", "automate"));
@@ -126,7 +142,7 @@ impl Case {
         let outcome = match command {
             Command::Accept(request) => self.accept_alone(request, context),
             Command::Finish { files, .. } => {
-                self.finish_alone(files, context).map_err(|refusal| refusal.text_ru)
+                self.finish_alone(group, files, context).map_err(|refusal| refusal.text_ru)
             }
             Command::Stop { reason, .. } => Err(reason.clone()),
         };
@@ -169,10 +185,29 @@ impl Case {
         }
     }
 
-    fn finish_alone(&self, files: &[ResultFile], context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    fn finish_alone(
+        &self,
+        group: u32,
+        files: &[ResultFile],
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         let mut decision = done(Vec::new(), Reply::None);
         self.expect_satisfied(context)?;
+        if !self.unchecked_requests(context.dated()).is_empty() {
+            return Err(refuse(REQUEST_UNCHECKED));
+        }
         self.attach_result(&mut decision, files, context)?;
+        if self.state() == State::ReadyForIssue {
+            // No step follows, so the comment ends the task.
+            let text = "По новому ответу готов новый результат";
+            decision.events.push(self.own_comment(
+                Cause::Stopped { group },
+                text,
+                self.officer_id(),
+                context,
+            ));
+            return Ok(decision);
+        }
         let step = Step::ReceiveResult {
             reference: String::new(),
             note: "Результат — ответ ведомства на запрос".to_owned(),

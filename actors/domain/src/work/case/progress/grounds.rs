@@ -3,7 +3,7 @@
 
 use crate::{
     case::{Case, Step, StepRecord, check},
-    catalogue::{Catalogue, Ground},
+    catalogue::{Dated, Ground},
     entity::Refusal,
     limits,
     refusal::{GROUND_UNKNOWN, refuse},
@@ -68,7 +68,7 @@ impl Case {
     }
 
     /// Returns the grounds on which the application or the service was refused.
-    pub fn grounds<'a>(&self, catalogue: &'a Catalogue) -> Vec<&'a Ground> {
+    pub fn grounds<'a>(&self, catalogue: Dated<'a>) -> Vec<&'a Ground> {
         let recorded = self.refusal_step().and_then(|record| record.grounds.as_deref());
         let (Some(recorded), Some(service)) = (recorded, self.service(catalogue)) else { return Vec::new() };
         let details = &service.details;

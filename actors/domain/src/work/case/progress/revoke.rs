@@ -291,7 +291,7 @@ impl Case {
         for request in request.iter().chain(&reopened) {
             put(&mut earlier.requests, request.number, Arc::clone(request));
         }
-        let place = self.term_context(context.catalogue, context.directory)?;
+        let place = self.term_context(context.dated())?;
         if of != StepKind::HandOut {
             earlier.root.life =
                 earlier.rebuilt_life(last.from, &place).ok_or_else(|| refuse(STEP_IRREVOCABLE))?;
@@ -340,6 +340,7 @@ impl Case {
         Some(match entry.step.clone() {
             Step::SendToAuthority { .. } | Step::Resume { .. } => Lifecycle::AtAuthority { since_ms },
             Step::Suspend { reason, term } => {
+                // Ignored: without a calendar, the suspension has no last day until it is ended.
                 let until = term.and_then(|term| place.last_day(&term, since).ok());
                 Lifecycle::Suspended(Suspension { from: entry.from, reason, since, until })
             }
@@ -368,7 +369,7 @@ impl Case {
         if self.root.steps_last >= STEPS_MAX && crate::case::size::is_repeatable(step.kind()) {
             return Err(refuse(CASE_LIMIT).with("steps", format!("at most {STEPS_MAX}")));
         }
-        let place = self.term_context(context.catalogue, context.directory)?;
+        let place = self.term_context(context.dated())?;
         let record = Arc::new(StepRecord {
             number: self.root.steps_last + 1,
             step,
@@ -381,6 +382,7 @@ impl Case {
         target.put_step(Arc::clone(&record));
         let mut after = match target.recalculated(&place) {
             // A missing calendar leaves the storage term open, as it did when the result became ready.
+            // Ignored: the recount that follows a new calendar fills it in.
             Err(_) if record.to == State::ReadyForIssue => *target.root,
             recalculated => recalculated?,
         };

@@ -60,6 +60,8 @@ impl Case {
         let is_due = (self.route(), self.state()) == (Route::Automatic, State::Accepted)
             && context.catalogue.request_groups_of(&self.root.service).any(|group| group.mandatory)
             && !self.has_result_kinds()
+            && self.unchecked_requests(context.dated()).is_empty()
+            // Ignored: the refusal only names the request that is still open.
             && self.expect_satisfied(context).is_ok();
         if !is_due {
             return Vec::new();

@@ -17,8 +17,8 @@ use crate::{
     level,
     refusal::{
         CASE_LIMIT, CASE_STEP_IMPOSSIBLE, COPIES_ISSUED_TOGETHER, FIELD_INVALID, REQUEST_ANSWERED,
-        REQUEST_UNKNOWN, REQUEST_WITH_CHANNEL, ROUTE_BYPASSED, SERVICE_INACTIVE, SIGNATURE_MISSING,
-        STORAGE_NOT_OVER, refuse,
+        REQUEST_UNKNOWN, REQUEST_WITH_CHANNEL, RESULT_UNNAMED, ROUTE_BYPASSED, SERVICE_INACTIVE,
+        SIGNATURE_MISSING, STORAGE_NOT_OVER, refuse,
     },
     validators::expect_len,
 };
@@ -48,7 +48,7 @@ impl Case {
             return self.decide_step(&closing, context);
         }
         // A draft ends under the edition in force, and follows that edition's route.
-        let in_force = self.service_due(context).filter(|_| from == State::Draft);
+        let in_force = self.service(context.dated()).filter(|_| from == State::Draft);
         let edition = in_force.and_then(|service| Edition::recorded(service, context));
         let route = edition.map_or(self.route(), |edition| edition.route);
         let possible = routes::leads_to(route, from, step.kind());
@@ -69,11 +69,11 @@ impl Case {
         if let Step::CompleteOnTheSpot { reference, received_by } = step {
             return self.complete_on_the_spot(reference, received_by, context);
         }
-        let mut place = self.term_context(context.catalogue, context.directory)?;
+        let mut place = self.term_context(context.dated())?;
         // A draft that is turned away stays on its own edition, whose lists the officer saw.
         let edition = edition.filter(|_| !possible.contains(&State::Withdrawn));
-        if let (Some(service), Some(_)) = (in_force, edition) {
-            place.service = service;
+        if let (Some(stored), None) = (self.stored_service(context.catalogue), edition) {
+            place.service = stored;
         }
         let Change { life, due, request, mut warnings, recorded, grounds } =
             self.change(step, &place, context)?;
@@ -138,7 +138,8 @@ impl Case {
             Step::SendToAuthority { register_number } => {
                 expect_len("register_number", register_number, check::LINE_MAX)?;
                 self.expect_satisfied(context)?;
-                keep(Lifecycle::AtAuthority { since_ms: now_ms })
+                let warnings = self.unchecked_requests(context.dated());
+                Change { warnings, ..keep(Lifecycle::AtAuthority { since_ms: now_ms }) }
             }
             Step::Suspend { reason, term } => {
                 let (suspension, term) = self.suspension(reason, term.as_ref(), today, place)?;
@@ -153,10 +154,12 @@ impl Case {
                 expect_len("reference", reference, check::LINE_MAX)?;
                 expect_len("note", note, check::TEXT_MAX)?;
                 // On the automatic route, an officer decides exactly when a mandatory request has failed.
+                let mut warnings = Vec::new();
                 if self.state() == State::Accepted && self.route() != Route::Automatic {
                     self.expect_satisfied(context)?;
+                    warnings = self.unchecked_requests(context.dated());
                 }
-                keep(Lifecycle::ResultReceived { reference: reference.clone() })
+                Change { warnings, ..keep(Lifecycle::ResultReceived { reference: reference.clone() }) }
             }
             Step::ReceiveRefusal { reason, reference } => {
                 grounds::resolve(&[], &[], reason)?;
@@ -193,7 +196,7 @@ impl Case {
             }
             Step::MakeReady { note } => {
                 expect_len("note", note, check::TEXT_MAX)?;
-                if self.awaits_signature(context.catalogue) {
+                if self.awaits_signature(context.dated()) {
                     return Err(refuse(SIGNATURE_MISSING));
                 }
                 self.ready(place, context)
@@ -408,7 +411,8 @@ impl Case {
     }
 
     fn ready(&self, place: &TermContext<'_>, context: &Context<'_>) -> Change {
-        let mut warnings = Vec::new();
+        let has_unnamed = self.documents().any(|one| self.is_unnamed(one));
+        let mut warnings = Vec::from_iter(has_unnamed.then(|| RESULT_UNNAMED.code.to_owned()));
         let keep_until = place.service.storage.as_ref().and_then(|storage| {
             match place.last_day(&storage.term, place.date(context.now_ms)) {
                 Ok(last) => Some(last),

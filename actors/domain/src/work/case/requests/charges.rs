@@ -10,7 +10,7 @@ use crate::{
         kinds::{DESK_GROUP, RESULT_GROUP},
         printable::not_due,
     },
-    catalogue::Catalogue,
+    catalogue::Dated,
     entity::Refusal,
     validators,
 };
@@ -56,6 +56,7 @@ impl Balance {
                 "a charge that is not annulled",
             )),
             ChargeStatus::Paid => Err(not_due("Начисление уже оплачено", "a charge that is not paid")),
+            // Ignored: every fault of the details gets the same refusal.
             ChargeStatus::Due if !has_account || validators::bik(bik).is_err() || payee_name.is_empty() => {
                 Err(not_due(
                     "В ответе нет счёта получателя: запросите начисление по УИН",
@@ -143,7 +144,7 @@ impl Case {
 
     /// Returns the answered desk requests that went through the same module as `request`, oldest answer first, each with the time
     /// of its answer.
-    pub fn answers_of_module(&self, request: &Exchange, catalogue: &Catalogue) -> Vec<(i64, &Exchange)> {
+    pub fn answers_of_module(&self, request: &Exchange, catalogue: Dated<'_>) -> Vec<(i64, &Exchange)> {
         let module = |one: &Exchange| catalogue.data_kind(&one.kind).map(|(module, _)| &module.code);
         let mut answers: Vec<_> = self
             .desk_requests()

@@ -3,7 +3,7 @@
 use crate::case::FeeStatus;
 use crate::{
     case::{Case, Step},
-    catalogue::{Catalogue, DocumentKind, Text},
+    catalogue::{Catalogue, Dated, DocumentKind, Text},
     directory::Directory,
     file::FileRef,
     kinds::{
@@ -38,6 +38,11 @@ pub struct FillContext<'a> {
 }
 
 impl<'a> FillContext<'a> {
+    /// Returns the catalogue as of the moment at which the request is filled in.
+    pub fn dated(&self) -> Dated<'a> {
+        Dated { catalogue: self.catalogue, directory: self.directory, now_ms: self.now_ms }
+    }
+
     /// Returns the value of the first source in `fill` that has one.
     pub(crate) fn source_value(&self, fill: &str) -> Option<String> {
         fill.split(',').filter_map(|source| self.value_of(source.trim())).find(|value| !value.is_empty())
@@ -69,7 +74,7 @@ impl<'a> FillContext<'a> {
             "case.id" => self.case_id.to_owned(),
             "case.number" => head.public_number()?.to_string(),
             "case.service" => head.service.clone(),
-            "case.service_name" => self.case.service(self.catalogue)?.name.ru.clone(),
+            "case.service_name" => self.case.service(self.dated())?.name.ru.clone(),
             "case.accepted_on" => head.due.as_ref()?.accepted_on.to_string(),
             "case.result" => self.case.steps().find_map(|record| match &record.step {
                 Step::ReceiveResult { reference, .. }
@@ -93,10 +98,10 @@ impl<'a> FillContext<'a> {
     /// is offered once, and any other once per matching applicant.
     pub fn offers(&self) -> Vec<Offer<'a>> {
         let (case, service) = (self.case, &self.case.head().service);
-        let wanted: Vec<_> = wanted(case, self.catalogue).collect();
+        let wanted: Vec<_> = wanted(case, self.dated()).collect();
         let mut offers = Vec::new();
         for (module, kind) in
-            self.catalogue.data_kinds().filter(|(_, kind)| case.may_request(kind, self.catalogue))
+            self.catalogue.data_kinds().filter(|(_, kind)| case.may_request(kind, self.dated()))
         {
             let personal = kind.fields.iter().any(|field| field.fill.starts_with("applicant."));
             let receivers = case.applicants().map(Applicant::receiver_kind).enumerate();
@@ -141,10 +146,10 @@ pub struct Offer<'a> {
 }
 
 /// Returns the service's interagency documents that the applicant has not supplied. A settled fee needs no proof.
-fn wanted<'a>(case: &'a Case, catalogue: &'a Catalogue) -> impl Iterator<Item = &'a DocumentKind> {
+fn wanted<'a>(case: &'a Case, catalogue: Dated<'a>) -> impl Iterator<Item = &'a DocumentKind> {
     let all = case.service(catalogue).into_iter().flat_map(|service| service.interagency_documents());
     all.filter(|document| case.documents().all(|supplied| supplied.kind != document.code)).filter(
-        |document| {
+        move |document| {
             !["fee", "payment"].contains(&document.code.as_str())
                 || case
                     .fee(catalogue)
@@ -155,11 +160,7 @@ fn wanted<'a>(case: &'a Case, catalogue: &'a Catalogue) -> impl Iterator<Item = 
 
 /// Returns the missing interagency documents that none of the offers provides. An officer must request them
 /// by other means.
-pub fn not_offered<'a>(
-    case: &'a Case,
-    catalogue: &'a Catalogue,
-    offers: &[Offer<'_>],
-) -> Vec<&'a DocumentKind> {
+pub fn not_offered<'a>(case: &'a Case, catalogue: Dated<'a>, offers: &[Offer<'_>]) -> Vec<&'a DocumentKind> {
     let proposals =
         || offers.iter().filter(|offer| offer.reason.is_some()).flat_map(|offer| &offer.kind.proposals);
     wanted(case, catalogue)
@@ -174,6 +175,7 @@ impl DataKind {
         let mut filled = BTreeMap::new();
         for field in &self.fields {
             let texts = filling.source_value(&field.fill).into_iter().chain([field.default.clone()]);
+            // Ignored: the clerk fills in a field that stays empty.
             let value = texts.filter(|text| !text.is_empty()).find_map(|text| field.holds.read(&text).ok());
             filled.extend(value.map(|value| (field.name.clone(), field.holds.written(&value))));
         }

@@ -7,7 +7,7 @@
 
 use crate::{
     case::{Case, ExchangeState, Reply, RequestBody, State, Step, decide::known},
-    catalogue::{Catalogue, GroupSpec, RequestSpec, Route, SendOrder, Text, Wait, process::REQUESTS_MAX},
+    catalogue::{Dated, GroupSpec, RequestSpec, Route, SendOrder, Text, Wait, process::REQUESTS_MAX},
     entity::{Context, Decision, Refusal},
     exchange::sha256,
     kinds::{DataKind, KindsModule},
@@ -33,8 +33,9 @@ pub struct KindsRequest {
 
 impl Case {
     /// Returns true if officers request this kind, and the agreement with the case's authority permits it.
-    pub(crate) fn may_request(&self, kind: &DataKind, catalogue: &Catalogue) -> bool {
+    pub(crate) fn may_request(&self, kind: &DataKind, catalogue: Dated<'_>) -> bool {
         let agreement = self.service(catalogue).and_then(|service| catalogue.agreement(service));
+        // Ignored: a refusal is the answer no. `requestable` reports it.
         kind.desk && agreement.is_none_or(|one| one.expect_kind(&kind.code).is_ok())
     }
 
@@ -42,13 +43,14 @@ impl Case {
     pub fn requestable<'a>(
         &self,
         code: &str,
-        catalogue: &'a Catalogue,
+        dated: Dated<'a>,
     ) -> Result<(&'a KindsModule, &'a DataKind), Refusal> {
+        let catalogue = dated.catalogue;
         let suits = |(_, kind): &(&KindsModule, &DataKind)| {
-            self.may_request(kind, catalogue)
+            self.may_request(kind, dated)
                 && self.applicants().any(|one| kind.scope.holds(&self.root.service, one.receiver_kind()))
         };
-        if let Some(agreement) = self.service(catalogue).and_then(|service| catalogue.agreement(service)) {
+        if let Some(agreement) = self.service(dated).and_then(|service| catalogue.agreement(service)) {
             catalogue.data_kind(code).map_or(Ok(()), |_| agreement.expect_kind(code))?;
         }
         catalogue.data_kind(code).filter(suits).ok_or_else(|| {
@@ -72,7 +74,7 @@ impl Case {
         if !(1..=REQUESTS_MAX).contains(&request.kinds.len()) {
             return Err(refuse(FIELD_INVALID).with("requests", format!("1 to {REQUESTS_MAX} of them")));
         }
-        let kinds = request.kinds.iter().map(|code| self.requestable(code, context.catalogue));
+        let kinds = request.kinds.iter().map(|code| self.requestable(code, context.dated()));
         let kinds = kinds.collect::<Result<Vec<_>, _>>()?;
         // Refuse duplicates, so that two tabs or two officers cannot, say, register one account twice.
         for (code, body) in request.kinds.iter().zip(&request.bodies) {
@@ -88,8 +90,8 @@ impl Case {
             .iter()
             .map(|(module, kind)| RequestSpec { channel: module.channel.clone(), kind: kind.code.clone() });
         let is_for_result = self.has_result_kinds()
-            && matches!(state, State::Accepted | State::AtAuthority)
-            && matches!(&request.kinds[..], [code] if self.service(context.catalogue).is_some_and(|service| service.details.result_kinds().any(|own| own == code)));
+            && (matches!(state, State::Accepted | State::AtAuthority) || self.has_lost_its_result(context))
+            && matches!(&request.kinds[..], [code] if self.service(context.dated()).is_some_and(|service| service.details.result_kinds().any(|own| own == code)));
         let ask = GroupSpec {
             code: if is_for_result { RESULT_GROUP } else { DESK_GROUP }.to_owned(),
             title: Text::default(),
@@ -97,7 +99,7 @@ impl Case {
             wait: Wait::All,
             order: request.order,
             blocking: match is_for_result {
-                true => self.route() == Route::Automatic,
+                true => self.route() == Route::Automatic && state != State::ReadyForIssue,
                 false => {
                     matches!(state, State::Accepted | State::Interagency)
                         && kinds.iter().any(|(_, kind)| kind.blocking)

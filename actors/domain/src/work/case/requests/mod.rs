@@ -7,3 +7,4 @@ pub mod fill;
 pub(super) mod internal;
 pub mod kinds;
 pub(super) mod outbound;
+pub mod required;

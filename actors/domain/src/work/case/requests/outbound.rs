@@ -101,7 +101,7 @@ impl Case {
                     .with("state", state.map_or("not asked", GroupState::name)));
             }
         }
-        match self.awaited_requests(context.catalogue).into_iter().next() {
+        match self.awaited_requests(context.dated()).into_iter().next() {
             Some(kind) => Err(refuse(ASK_UNSATISFIED).with("ask", kind).with("state", "not answered")),
             None => Ok(()),
         }

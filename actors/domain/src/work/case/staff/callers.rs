@@ -3,10 +3,12 @@
 use crate::{
     access,
     case::{
-        Case, Command, ExchangeState, FeeRecord, State, Step, StepKind, check, decide::known,
-        ledger::claims::Standing, routes::centre_decides,
+        Case, Command, ExchangeState, FeeRecord, State, Step, StepKind, check,
+        decide::known,
+        ledger::{self, claims::Standing},
+        routes::centre_decides,
     },
-    catalogue::Catalogue,
+    catalogue::{Dated, Route},
     entity::{Context, Entity, Refusal, Serves},
     exchange::InboundMessage,
     file::FileId,
@@ -39,7 +41,7 @@ impl Case {
     ///
     /// Notices, feeds and inbound messages give no reach. Otherwise a text message gateway would see every case, and
     /// a connector could obtain a case by writing to it.
-    pub fn reach(&self, grant: &Grant, id: &str, catalogue: &Catalogue, serves: Serves<'_>) -> Reach {
+    pub fn reach(&self, grant: &Grant, id: &str, catalogue: Dated<'_>, serves: Serves<'_>) -> Reach {
         if self.root.opened.is_none() || !grant.covers(&self.root.office, &self.root.service) {
             return Reach::None;
         }
@@ -68,7 +70,7 @@ impl Case {
 
     /// Returns true if the grant lets its holder download a file that somebody else has added. A portal acts for the
     /// applicant, so it gets a result only once that may be handed out.
-    pub fn grants_file(&self, id: FileId, grant: &Grant, reach: Reach, catalogue: &Catalogue) -> bool {
+    pub fn grants_file(&self, id: FileId, grant: &Grant, reach: Reach, catalogue: Dated<'_>) -> bool {
         let documents = self.documents().filter(|one| {
             !self.is_superseded(one) && (grant.kind == Grantee::Connector || one.effective_kind() != RESULT)
         });
@@ -100,7 +102,7 @@ impl Case {
         {
             return granted(grant.covers(&opening.office, &opening.service));
         }
-        let reach = self.reach(grant, &context.origin.principal.id, context.catalogue, serves);
+        let reach = self.reach(grant, &context.origin.principal.id, context.dated(), serves);
         if reach < Reach::Exchange {
             return Err(self.out_of_reach());
         }
@@ -110,6 +112,11 @@ impl Case {
             | Command::PutAnswers(_)
             | Command::Submit(_)
             | Command::RecordFee(_) => granted(reach == Reach::Whole),
+            // The authority's connector confirms its own issue, and whoever acts for the applicant any other delivery.
+            Command::Ledger(_) if self.route() == Route::IssuedByAuthority => {
+                granted(grant.kind == Grantee::Connector)
+            }
+            Command::Ledger(_) => granted(reach == Reach::Whole),
             Command::AddDocument { .. } => self.expect_document_quota(grant, context),
             // The command's specification has already checked the action that its method needs.
             _ => Ok(()),
@@ -127,9 +134,7 @@ impl Case {
         let rights = context.directory.rights(Grantee::Connector.name(), &letter.connector);
         let serves = |other: &str| other == channel;
         match rights.filter(|_| letter.limited) {
-            Some(grant)
-                if self.reach(grant, &letter.connector, context.catalogue, &serves) == Reach::None =>
-            {
+            Some(grant) if self.reach(grant, &letter.connector, context.dated(), &serves) == Reach::None => {
                 Err(self.out_of_reach())
             }
             Some(_) | None => Ok(()),
@@ -185,7 +190,7 @@ impl Case {
                 .payments()
                 .iter()
                 .all(|own| !own.checked || self.claim_on(own).standing == Standing::Disputed)
-                || self.top_up(new, context.catalogue).is_some())
+                || self.top_up(new, context.dated()).is_some())
             && new.exemption == old.exemption
     }
 
@@ -201,6 +206,7 @@ impl Case {
             Command::Open(opening) => opening.office.as_str(),
             Command::Submit(submission) if !self.exists() => submission.opening.office.as_str(),
             // An applicant may come to any office and ask to collect the result there.
+            // Ignored: anybody else must pass the check of the case's own office below.
             Command::ChooseIssuer { office } if access::officer_of(context, office).is_ok() => return Ok(()),
             Command::Erase(order) if order.takes_back() => return access::administrator(context),
             Command::Erase(order) => return order.authorise(context),
@@ -233,7 +239,7 @@ impl Case {
             }
             ("operator", _) => access::officer_of(context, office),
             (_, Command::AddDocument { kind, .. })
-                if check::document_kind(kind, self.service(context.catalogue)).0 == RESULT
+                if check::document_kind(kind, self.service(context.dated())).0 == RESULT
                     && !self.takes_result(context) =>
             {
                 Err(access::denied(context)
@@ -247,6 +253,11 @@ impl Case {
             ("connector" | "portal", Command::Scan(change)) => self.may_change_scan(change, context),
             ("connector" | "portal", Command::ChooseNotices(_)) => Ok(()),
             ("connector" | "portal", Command::RecordFee(new)) if self.takes_report(new, context) => Ok(()),
+            ("connector" | "portal", Command::Ledger(own))
+                if matches!(**own, ledger::Command::ConfirmDelivery { .. }) =>
+            {
+                Ok(())
+            }
             ("portal", Command::Advance { step: Step::Withdraw { .. } }) => Ok(()),
             _ => Err(access::denied(context)),
         }

@@ -307,6 +307,7 @@ impl Case {
                 directory.people().filter(|one| one.role == Role::Head && one.works_on_cases_in(office));
             heads.min_by_key(|one| directory.absence_on(&one.id, check::today(office, context)).is_some())
         };
+        // Ignored: the head gets what an addressee cannot.
         let person = self.colleague("", addressee, context).ok().or_else(head);
         crate::case::Event::Work(Event::Commented(Arc::new(Comment {
             number: self.next_comment(),

@@ -14,15 +14,13 @@ use crate::{
         timers,
     },
     catalogue::{
-        Catalogue, CatalogueError, DayKind, Pause, Route, Service, ServiceDeadlines, SuspensionReason, Term,
+        Catalogue, CatalogueError, Dated, DayKind, Pause, Route, Service, ServiceDeadlines, SuspensionReason,
+        Term,
     },
     directory::{Directory, Office},
     entity::{Context, Decision, Entity, EventMeta, Refusal, TimerChange},
     mutants::{self, Fault},
-    refusal::{
-        FIELD_INVALID, OFFICE_UNKNOWN, SERVICE_UNKNOWN, SUSPENSION_REASON_UNKNOWN, SUSPENSION_TOO_LONG,
-        refuse,
-    },
+    refusal::{FIELD_INVALID, OFFICE_UNKNOWN, SUSPENSION_REASON_UNKNOWN, SUSPENSION_TOO_LONG, refuse},
     time::local_date,
 };
 use jiff::civil::Date;
@@ -84,18 +82,11 @@ impl TermContext<'_> {
 }
 
 impl Case {
-    pub(crate) fn term_context<'a>(
-        &self,
-        catalogue: &'a Catalogue,
-        directory: &'a Directory,
-    ) -> Result<TermContext<'a>, Refusal> {
-        let Root { office, service, .. } = self.root.as_ref();
+    pub(crate) fn term_context<'a>(&self, catalogue: Dated<'a>) -> Result<TermContext<'a>, Refusal> {
+        let office = catalogue.directory.office(&self.root.office);
         let office =
-            directory.office(office).ok_or_else(|| refuse(OFFICE_UNKNOWN).with("office", office.clone()))?;
-        let service = self
-            .service(catalogue)
-            .ok_or_else(|| refuse(SERVICE_UNKNOWN).with("service", service.clone()))?;
-        Ok(TermContext { catalogue, office, service })
+            office.ok_or_else(|| refuse(OFFICE_UNKNOWN).with("office", self.root.office.as_str()))?;
+        Ok(TermContext { catalogue: catalogue.catalogue, office, service: self.known_service(catalogue)? })
     }
 
     /// Returns the last day for passing the case on, counted from `start`. A case from below feature level 9
@@ -356,8 +347,11 @@ impl Case {
         directory: &Directory,
         timer: impl Fn(&str) -> Option<i64>,
     ) -> bool {
-        // Nothing can be calculated without the office, the service and the year's calendar.
-        let Ok(term_context) = self.term_context(catalogue, directory) else { return false };
+        // A draft has no dates, so the moment does not matter.
+        let dated = Dated { catalogue, directory, now_ms: self.root.changed_ms };
+        // Ignored: nothing can be counted without the office and the service.
+        let Ok(term_context) = self.term_context(dated) else { return false };
+        // Ignored: a missing calendar changes no date, and its load starts another recount.
         let Ok(now) = self.recalculated(&term_context) else { return false };
         self.moves_due(directory).next().is_some()
             || !self.has_same_dates(&now)
@@ -368,8 +362,9 @@ impl Case {
 
     /// Returns true if the calendars of `catalogue` give the case another last day than it has.
     pub fn is_moved_by(&self, catalogue: &Catalogue, directory: &Directory) -> bool {
-        let now =
-            self.term_context(catalogue, directory).ok().and_then(|place| self.recalculated(&place).ok());
+        let dated = Dated { catalogue, directory, now_ms: self.root.changed_ms };
+        // Ignored: a recount leaves a case that cannot be counted as it is.
+        let now = self.term_context(dated).ok().and_then(|place| self.recalculated(&place).ok());
         now.is_some_and(|now| now.awaited() != self.root.awaited())
     }
 
@@ -379,7 +374,7 @@ impl Case {
 
     pub(crate) fn recount(&self, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         known(self)?;
-        let term_context = self.term_context(context.catalogue, context.directory)?;
+        let term_context = self.term_context(context.dated())?;
         let mut now = self.recalculated(&term_context)?;
         let event = if self.has_same_dates(&now) {
             Event::TimersSet

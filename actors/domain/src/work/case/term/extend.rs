@@ -50,7 +50,7 @@ impl Case {
                 ),
             ));
         };
-        let place = self.term_context(context.catalogue, context.directory)?;
+        let place = self.term_context(context.dated())?;
         let (today, current) = (place.date(context.now_ms), due.deadlines.execution.date);
         // The extension takes the delay out of the reports.
         if today > due.deadlines.ready.date && !was_in_time {

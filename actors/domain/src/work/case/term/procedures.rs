@@ -34,6 +34,7 @@ impl InteragencyRequest {
         }
         let sent_on = self.ways.sent.as_ref().and_then(|way| way.on);
         let sent_on = sent_on.unwrap_or_else(|| local_date(self.sent_ms, office.utc_offset_minutes));
+        // Ignored: without a calendar, the request shows no date.
         catalogue.deadline(&ANSWER_TERM, sent_on, &office.region).ok()
     }
 }

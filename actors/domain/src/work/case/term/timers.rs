@@ -134,6 +134,9 @@ impl Case {
         if timer == super::procedures::TIMER {
             return Ok(self.remind(context));
         }
+        if timer == crate::case::delivery::TIMER {
+            return self.end_undelivered(context);
+        }
         if timer == BODIES_TIMER {
             return Ok(self.forget_bodies(context));
         }

@@ -238,12 +238,8 @@ impl Walk {
                 self.fail(format!("the privacy search misses a person in: {kind}"));
             }
         }
-        // Everybody asks first, because an erased case no longer leads to its other parties' complaints and drafts.
-        let mut requests = Vec::new();
         for person in &found {
-            requests.push(add("erasure", *person).await.done());
-        }
-        for added in requests {
+            let added = add("erasure", *person).await.done();
             let erase =
                 ["privacy", "request", "erase", added["request"]["id"].as_str()?, "--yes", "--despite-hold"];
             if let Err(error) = oknoctl(&centre.cluster, &erase).await.result() {

@@ -116,7 +116,11 @@ impl Case {
                 vec![of(Occasion::Issued, StepKind::Issue)]
             }
             Lifecycle::Unclaimed { .. } | Lifecycle::Archived { after: State::Unclaimed } => {
-                vec![of(Occasion::Unclaimed, StepKind::MarkUnclaimed)]
+                // The applicant of an order that has ended by itself has probably fetched the result.
+                let is_archived_order = self
+                    .steps()
+                    .any(|record| record.step == Step::Archive && record.stamp.by.kind != "operator");
+                vec![of(Occasion::Unclaimed, StepKind::MarkUnclaimed).filter(|_| !is_archived_order)]
             }
             Lifecycle::Withdrawn { .. } | Lifecycle::Archived { .. } => {
                 vec![of(if declined { Occasion::Declined } else { Occasion::Withdrawn }, StepKind::Withdraw)]

@@ -78,6 +78,7 @@ impl Case {
             self.stored_choices().find(|choice| choice.to.party == 0).map_or(0, |common| common.number);
         let recent = || self.stored_choices().filter(|choice| choice.number >= since);
         let has_own = |owner: &Party| {
+            // Ignored: the only refusal is that the party has left.
             recent().any(|own| self.party(own.to.party).is_ok_and(|party| party.position == owner.position))
         };
         let is_in_force = |choice: &&Choice| {
@@ -85,6 +86,7 @@ impl Case {
             let is_replaced = if choice.to.party == 0 {
                 !owners.is_empty() && owners.iter().all(has_own)
             } else {
+                // Ignored: the only refusal is that the party has left.
                 self.party(choice.to.party).is_err()
             };
             !is_replaced && !owners.iter().any(Party::is_former)

@@ -43,7 +43,7 @@ impl Case {
     pub(crate) fn notice_round(&self, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let mut round = Round {
             case: self,
-            place: self.term_context(context.catalogue, context.directory)?,
+            place: self.term_context(context.dated())?,
             office: context.directory.serving(self.applicant_office()),
             this: context.this,
             now_ms: context.now_ms,
