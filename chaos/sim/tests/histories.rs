@@ -75,6 +75,10 @@ fn each_invariant_catches_its_planted_fault_and_the_failure_shrinks() {
         (Fault::CountDisputed, Invariant::Money),
         (Fault::ForgetPapers, Invariant::Custody),
         (Fault::ReleaseSuperseded, Invariant::Custody),
+        (Fault::RefuseOfferedReturn, Invariant::Offered),
+        (Fault::RemindFormerOffice, Invariant::Timers),
+        (Fault::CountAnnulled, Invariant::Facts),
+        (Fault::TakeBeforeGiving, Invariant::Plans),
     ] {
         PLANTED.set(Some(fault));
         let scripted = scripts().map(|text| text.parse::<Script>().unwrap().run());

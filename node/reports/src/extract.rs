@@ -12,6 +12,7 @@ use okno_domain::{
     catalogue::Route,
     complaint, directory,
     entity::{EntityRef, Kind, Principal},
+    mutants::{self, Fault},
     queue::{self, statistics::Ending},
     rating,
     registry::AnyEvent,
@@ -491,7 +492,7 @@ impl CaseHistory {
         }
         let revoked = if let Step::Revoke { step, .. } = record.step { Some(step) } else { None };
         if let Some(counted) = &mut self.counted {
-            if annuls || revoked.is_some() {
+            if annuls && !mutants::is_active(Fault::CountAnnulled) || revoked.is_some() {
                 // A request that the revocation reopens or withdraws is not counted anew. An electronic one was
                 // really sent, so it stays counted and needs its end.
                 let ended = facts

@@ -56,6 +56,14 @@ pub enum Fault {
     ForgetPapers,
     /// A disputed payment counts as paid (`case::ledger::claims`).
     CountDisputed,
+    /// A result that is ready for issue cannot be returned, although its view offers that (`case::ledger::moves`).
+    RefuseOfferedReturn,
+    /// The reminder to pass a case on goes to its officer, even if another office has the paper (`case::procedures`).
+    RemindFormerOffice,
+    /// The reports keep the facts of an annulled case (`okno_reports::extract`).
+    CountAnnulled,
+    /// A draft takes its shares before the annulled case has given them (`case::ledger::plans`).
+    TakeBeforeGiving,
 }
 
 #[cfg(feature = "mutants")]

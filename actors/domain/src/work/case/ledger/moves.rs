@@ -15,6 +15,7 @@ use crate::{
     },
     catalogue::{Route, Term},
     entity::{Context, Decision, Refusal},
+    mutants::{self, Fault},
     refusal::{FIELD_INVALID, PAPER_CONFLICT},
     transfer::{LineStatus, Report},
 };
@@ -158,7 +159,9 @@ impl Case {
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         expect_said("reason", reason, "Напишите, что нужно исправить")?;
-        if !self.can_return_result() {
+        if !self.can_return_result()
+            || mutants::is_active(Fault::RefuseOfferedReturn) && self.state() == State::ReadyForIssue
+        {
             return conflict(
                 "На исправление возвращают результат ведомства, который лежит в МФЦ и никому не выдан",
                 "Only an authority's result that lies in the centre can be returned",

@@ -13,6 +13,7 @@ use crate::{
     case::{Case, Command, State, Step, amend::explained, notices::Addresses},
     catalogue::Dated,
     entity::{Principal, Refusal},
+    mutants::{self, Fault},
     refusal::{CORRECTION_IMPOSSIBLE, FIELD_INVALID},
 };
 
@@ -252,7 +253,7 @@ impl Case {
         let mut plan = Plan::new();
         if !is_given {
             plan.extend([
-                take(Vec::new()),
+                take(if mutants::is_active(Fault::TakeBeforeGiving) { shares.clone() } else { Vec::new() }),
                 self.order(Ledger::Give { to: draft.id.to_string(), shares: shares.clone() }),
             ]);
         }

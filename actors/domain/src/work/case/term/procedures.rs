@@ -12,6 +12,7 @@ use crate::{
     directory::Office,
     entity::{Context, Decision, TimerChange},
     level,
+    mutants::{self, Fault},
     time::{local_date, local_hour_ms, plus_days},
 };
 use jiff::civil::Date;
@@ -90,7 +91,8 @@ impl Case {
         let is_officer_here = context
             .directory
             .person(self.officer_id())
-            .is_some_and(|one| one.works_on_cases_in(self.holding_office()));
+            .is_some_and(|one| one.works_on_cases_in(self.holding_office()))
+            || mutants::is_active(Fault::RemindFormerOffice);
         for (_, cause) in self.reminders(context).into_iter().filter(|(at_ms, _)| *at_ms <= context.now_ms) {
             let (Cause::Due(procedure) | Cause::Missed(procedure)) = cause else { continue };
             let (day, request) =
