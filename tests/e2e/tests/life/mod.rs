@@ -34,6 +34,11 @@ fn the_journeys_of_papers_and_money_hold() {
 }
 
 #[test]
+fn each_oracle_catches_its_planted_faults() {
+    life(&["replay", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/life/planted.txt")]);
+}
+
+#[test]
 fn requests_cost_the_same_in_a_tenfold_region() {
     life(&["work"]);
 }

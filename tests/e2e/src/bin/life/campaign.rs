@@ -2,6 +2,7 @@
 
 use crate::{
     centre::Centre,
+    goals,
     script::{self, Step},
     walk::{Outcome, Walk},
     walker,
@@ -18,6 +19,9 @@ pub struct Fault {
     pub says: String,
     #[serde(default)]
     pub script: String,
+    /// The node's background work ends the fault, so the script shows it only when the oracles look first.
+    #[serde(default)]
+    is_race: bool,
 }
 
 pub fn known_faults(found_by: &str) -> Vec<Fault> {
@@ -65,7 +69,10 @@ pub async fn scripts(centre: &mut Centre, scripts: &[(&str, Vec<Step>)]) -> bool
             (Walk::default(), Vec::from_iter(steps.is_empty().then(|| "it has no step".to_owned())));
         for step in steps {
             let outcome = walk.take(centre, step).await;
-            problems.extend((outcome != Outcome::Done).then(|| format!("`{step}` was {outcome:?}")));
+            // A planted fault may refuse a step.
+            let is_taken =
+                outcome == Outcome::Done || outcome == Outcome::Refused && centre.planted.is_some();
+            problems.extend((!is_taken).then(|| format!("`{step}` was {outcome:?}")));
         }
         println!("==== {name}\n{}\n", walk.transcript.join("\n"));
         let new = new_failures(&walk);
@@ -86,7 +93,7 @@ pub async fn scripts(centre: &mut Centre, scripts: &[(&str, Vec<Step>)]) -> bool
 pub async fn walks(centre: &mut Centre, seeds: Range<u64>) -> bool {
     let (began, mut steps, mut holds) = (Instant::now(), 0, true);
     let mut met = BTreeMap::<String, Vec<u64>>::new();
-    for seed in seeds {
+    for seed in seeds.clone() {
         centre.reset().await;
         let walk = walker::walk(centre, seed).await;
         steps += walk.steps.len();
@@ -99,6 +106,7 @@ pub async fn walks(centre: &mut Centre, seeds: Range<u64>) -> bool {
     }
     centre.kill().await;
     centre.coverage.print();
+    let is_complete = goals::judge(&centre.coverage, seeds.count());
     for fault in known_faults("walker") {
         let seeds = Vec::from_iter(
             met.iter().filter(|(failure, _)| failure.contains(&fault.says)).flat_map(|(_, seeds)| seeds),
@@ -111,10 +119,10 @@ pub async fn walks(centre: &mut Centre, seeds: Range<u64>) -> bool {
     if !holds {
         println!("The walks FAILED. `life shrink FILE 'WORDS OF THE FAILURE'` shortens a script.");
     }
-    holds
+    holds && is_complete
 }
 
-/// Prints a short script that still fails with these words. It drops whole errands first, and then single steps.
+/// Prints a short script that still fails with these words. It drops whole trips first, and then single steps.
 pub async fn shorten(centre: &mut Centre, steps: &[Step], words: &str) -> bool {
     let mut failing = |steps: &[Step]| {
         let walk =
@@ -128,14 +136,14 @@ pub async fn shorten(centre: &mut Centre, steps: &[Step], words: &str) -> bool {
         println!("The script does not fail with these words.");
         return false;
     };
-    let errands = Vec::from_iter(steps.chunk_by(|_, next| ["press", "copy"].contains(&next.verb.as_str())));
+    let trips = Vec::from_iter(steps.chunk_by(|_, next| ["press", "copy"].contains(&next.verb.as_str())));
     let mut verdicts = BTreeMap::new();
     let mut fails = |shorter: &[Step]| {
         shorter.last() == steps.last()
             && *verdicts.entry(script::text(shorter)).or_insert_with(|| failing(shorter).is_some())
     };
-    let errands = shrink(errands, |errands| fails(&errands.concat()));
-    print!("{}", script::text(&shrink(errands.concat(), fails)));
+    let trips = shrink(trips, |trips| fails(&trips.concat()));
+    print!("{}", script::text(&shrink(trips.concat(), fails)));
     true
 }
 
@@ -148,7 +156,7 @@ pub async fn known(centre: &mut Centre) -> bool {
         }
         let walk = &walks[&fault.script];
         let mut problems = new_failures(walk);
-        if !walk.failures.keys().any(|failure| failure.contains(&fault.says)) {
+        if !fault.is_race && !walk.failures.keys().any(|failure| failure.contains(&fault.says)) {
             problems.push(format!(
                 "the script no longer fails with {:?}; make it a journey, and remove the entry",
                 fault.says

@@ -1,5 +1,6 @@
 //! The shipped catalogue, modules and notices, with the settings that a region adds itself.
 
+use crate::channels;
 use okno_client::v1;
 use okno_e2e::{
     channel,
@@ -65,6 +66,7 @@ pub async fn install(cluster: &Cluster) -> BTreeMap<String, String> {
     files.push(v1::CatalogueFile { path: "note.toml".into(), text: ON_THE_SPOT.into() });
     cluster.fill_with(&files).await;
     rig::install(cluster).await;
+    admin.call(channels::module()).await.expect("the archive's module");
     let notices =
         |name: &str| std::fs::read_to_string(rig::modules().join("../notices").join(name)).expect(name);
     for name in ["mail-channel.toml", "sms-channel.toml"] {

@@ -2,7 +2,9 @@
 
 use crate::{
     catalogue,
+    channels::ARCHIVE,
     coverage::{Coverage, is_served},
+    plants::Plant,
     work::Work,
 };
 use jiff::{SignedDuration, Timestamp};
@@ -65,6 +67,9 @@ pub struct Centre {
     pub claimed: BTreeSet<String>,
     /// While this is set, it collects the least work that each request has needed.
     pub meter: RefCell<Option<BTreeMap<String, Work>>>,
+    /// Whether a script has stopped the connector of СМЭВ.
+    pub is_cut: bool,
+    pub planted: Option<Plant>,
     desks: BTreeMap<String, Desk>,
     browsers: BTreeMap<&'static str, Tab>,
     signed_in: BTreeSet<&'static str>,
@@ -87,7 +92,7 @@ impl Centre {
         let mut rig = Rig::prepare(&cluster, &[]).await;
         rig.set("smev", "pollers", 4);
         rig.set("smev", "lease_ms", 60_000);
-        for id in MEDIA.into_iter().chain([rig::CHANNEL]) {
+        for id in MEDIA.into_iter().chain([ARCHIVE, rig::CHANNEL]) {
             let pair = channel::certificate(&cluster, id);
             cluster.file.identities.insert(format!("connector/{id}"), pair);
         }
@@ -101,6 +106,8 @@ impl Centre {
             serial: 0,
             claimed: BTreeSet::new(),
             meter: RefCell::default(),
+            is_cut: false,
+            planted: None,
             desks: BTreeMap::new(),
             signed_in: BTreeSet::new(),
             strip: None,
@@ -177,8 +184,15 @@ impl Centre {
 
     /// Opens new connections, which must pass the handshake with today's certificates.
     pub fn connect(&mut self) {
-        let used =
-            ["admin/dev", "operator/lipova", "portal/region", "web/pages", "connector/mail", "connector/sms"];
+        let used = [
+            "admin/dev",
+            "operator/lipova",
+            "portal/region",
+            "web/pages",
+            "connector/mail",
+            "connector/sms",
+            "connector/archive",
+        ];
         self.desks = used
             .map(|name| (name.into(), self.cluster.desk_with(&self.cluster.file.identities[name])))
             .into();
@@ -201,7 +215,7 @@ impl Centre {
 
     /// The first call saves the node's data. Each later one returns to that data and that moment.
     pub async fn reset(&mut self) {
-        self.rig.kill_connector();
+        self.connector("stop").await;
         self.kill().await;
         let (data, saved) = (self.cluster.entry(1).data.clone(), self.cluster.scratch().join("saved"));
         if saved.exists() {
@@ -212,11 +226,11 @@ impl Centre {
             tools::run("cp", ["-a".as_ref(), data.as_os_str(), saved.as_os_str()]);
             self.saved_at = Timestamp::now();
         }
-        (self.serial, self.claimed, self.signed_in) = Default::default();
+        (self.serial, self.claimed, self.signed_in, self.planted) = Default::default();
         self.start().await;
         // A walk sends few requests, and each poll costs a signature.
         self.rig.set("smev", "poll_ms", 500);
-        self.rig.start_connector();
+        self.connector("start").await;
     }
 
     pub fn desk(&self, identity: &str) -> Desk {
@@ -252,7 +266,10 @@ impl Centre {
         let name = format!("{} as {role}", self.coverage.route(request.method(), &request.target));
         let page = self.metered(name, session.send(request), |page| is_served(page).then_some(0)).await;
         self.coverage.note_page(&page);
-        page
+        match self.planted {
+            Some(plant) => plant.corrupt_page(page, self.serial),
+            None => page,
+        }
     }
 
     /// Returns a role's queue strip once it has this element. Like an open page, the new connection keeps the workstation attached.
@@ -331,7 +348,7 @@ impl Centre {
         eventually("the end of the pending work", PATIENCE, async || {
             idle().await?;
             let before = self.channel(rig::CHANNEL).await;
-            if before.live > 0 {
+            if before.live > 0 && !self.is_cut {
                 return Err(format!("{before:?}"));
             }
             idle().await
@@ -355,19 +372,7 @@ impl Centre {
     pub async fn notices(&self) -> Vec<v1::Delivery> {
         let mut all = Vec::new();
         for medium in MEDIA {
-            let connector = self.desk(&format!("connector/{medium}"));
-            loop {
-                let pull = v1::PullMessagesRequest { channel: medium.into(), ..channel::pull(16, 0) };
-                let deliveries = connector.call(pull).await.expect("a pull").deliveries;
-                if deliveries.is_empty() {
-                    break;
-                }
-                let verdicts = deliveries.iter().map(|one| channel::complete(one, b"")).collect();
-                let settle =
-                    v1::SettleMessagesRequest { channel: medium.into(), ..channel::settle(verdicts) };
-                connector.call(settle).await.expect("the verdicts");
-                all.extend(deliveries);
-            }
+            all.extend(self.complete(medium).await);
         }
         all
     }

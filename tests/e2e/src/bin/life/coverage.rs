@@ -1,5 +1,6 @@
 //! All routes and methods of the node, and those that have succeeded.
 
+use crate::script;
 use okno_e2e::pages::Page;
 use prost_reflect::DescriptorPool;
 use regex_lite::Regex;
@@ -9,7 +10,13 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Coverage {
     /// Each route, such as `GET /cases/{id}`, and whether it has succeeded.
     pub routes: BTreeMap<String, bool>,
+    /// The routes whose form was taken, and not merely shown again or for a confirmation.
+    pub submitted: BTreeSet<String>,
     called: BTreeSet<String>,
+    /// The errands that came to their end.
+    pub finished: BTreeSet<&'static str>,
+    /// How often the walks have chosen each route and errand.
+    pub chosen: BTreeMap<String, u32>,
     /// How often each oracle had something to compare.
     pub comparisons: BTreeMap<&'static str, u32>,
 }
@@ -86,6 +93,19 @@ impl Coverage {
         self.called.extend(succeeded.map(|(method, ..)| method.to_owned()));
     }
 
+    /// Tells whether a method or the form of a route has succeeded.
+    pub fn has_written(&self, goal: &str) -> bool {
+        self.called.contains(goal) || self.submitted.contains(goal)
+    }
+
+    pub fn has_reached(&self, route: &str) -> bool {
+        if route.starts_with("POST") {
+            self.submitted.contains(route)
+        } else {
+            self.routes.get(route) != Some(&false)
+        }
+    }
+
     pub fn print(&self) {
         let routes = Vec::from_iter(
             self.routes.iter().filter(|(_, succeeded)| !**succeeded).map(|(route, _)| route.as_str()),
@@ -98,6 +118,9 @@ impl Coverage {
         let all = methods.len();
         methods.retain(|method| !self.called.contains(method));
         println!("\n{} of {all} methods never succeeded: {}", methods.len(), methods.join(", "));
+        let errands =
+            script::errands().map(|errand| errand.name).filter(|name| !self.finished.contains(name));
+        println!("\nErrands that never came to their end: {:?}", Vec::from_iter(errands));
         println!("\nComparisons: {:?}", self.comparisons);
     }
 }

@@ -4,18 +4,18 @@ use crate::{
     catalogue,
     centre::Centre,
     oracles::markers,
-    typing::ANY,
     walk::{Outcome, Walk},
 };
 use okno_client::v1::{self, CaseState, advance_case_request::Step};
 use okno_e2e::{desk, people};
 
-pub const VERBS: [&str; 6] = ["repeat", "amend", "pay", "attach", "fetch", "withdraw"];
+pub const VERBS: [&str; 8] = ["repeat", "amend", "pay", "pay ?oldest", "attach", "scan", "fetch", "withdraw"];
 
 impl Walk {
-    pub async fn portal(&mut self, centre: &mut Centre, verb: &str, service: &str) -> Option<Outcome> {
+    pub async fn portal(&mut self, centre: &mut Centre, verb: &str, argument: &str) -> Option<Outcome> {
         let portal = centre.desk("portal/region");
-        let result = if verb == "order" {
+        let result = if ["order", "draft"].contains(&verb) {
+            let service = argument;
             let listed =
                 portal.call(v1::ListServicesRequest::default()).await.expect("the services").services;
             listed.iter().find(|one| one.code == service && one.active)?;
@@ -28,13 +28,17 @@ impl Walk {
                 ..desk::open(people::QUIET_OFFICE, person)
             };
             let order = v1::SubmitApplicationRequest {
-                application: Some(application),
+                application: Some(application.clone()),
                 key: person.to_string(),
                 ..Default::default()
             };
-            portal.call(order.clone()).await.map(|placed| {
-                self.order = Some(v1::SubmitApplicationRequest { case_id: placed.case_id, ..order })
-            })
+            if verb == "draft" {
+                portal.call(application).await.map(drop)
+            } else {
+                portal.call(order.clone()).await.map(|placed| {
+                    self.order = Some(v1::SubmitApplicationRequest { case_id: placed.case_id, ..order })
+                })
+            }
         } else {
             let mut order = self.order.clone()?;
             let case_id = std::mem::take(&mut order.case_id);
@@ -56,7 +60,7 @@ impl Walk {
                 }
                 "pay" => {
                     let paid_kopecks = Some(case.obligations?.unpaid_kopecks).filter(|sum| *sum > 0)?;
-                    let reference = self.ledger.reference(centre, ANY);
+                    let reference = self.ledger.reference(centre, argument, &self.cases);
                     let payment = v1::RecordFeeRequest {
                         case_id,
                         reference: reference.clone(),
@@ -71,6 +75,16 @@ impl Walk {
                         .call(v1::AddDocumentRequest { kind, ..desk::document(&case_id, "") })
                         .await
                         .map(drop)
+                }
+                "scan" if is_draft => {
+                    let scans = v1::ListScansRequest { case_id: case_id.clone(), read: None };
+                    let (scans, document) =
+                        (portal.call(scans).await.ok()?.scans, case.documents.last()?.number);
+                    scans.iter().all(|scan| scan.document != document).then_some(())?;
+                    let (name, content) = self.new_file(centre);
+                    let file = portal.client.upload_file(people::QUIET_OFFICE, &name, &content[..]).await;
+                    let files = vec![v1::NamedFile { id: file.expect("an upload").id, name }];
+                    portal.call(v1::AddScanRequest { meta: None, case_id, document, files }).await.map(drop)
                 }
                 "withdraw" if case.next_steps.contains(&verb.to_owned()) => portal
                     .step(&case_id, Step::Withdraw(v1::WithdrawStep { reason: "Передумал".into() }))

@@ -54,11 +54,33 @@ pub fn text(steps: &[Step]) -> String {
     steps.iter().map(|step| step.to_string() + "\n").collect()
 }
 
-/// Returns the name and the text of each scripted journey.
-pub fn journeys() -> impl Iterator<Item = (&'static str, &'static str)> {
-    include_str!("journeys.txt").split("\n[").skip(1).filter_map(|section| section.split_once("]\n"))
+fn sections(file: &'static str) -> impl Iterator<Item = (&'static str, &'static str)> {
+    file.split("\n[").skip(1).filter_map(|section| section.split_once("]\n"))
 }
 
+/// Returns the name and the text of each scripted journey.
+pub fn journeys() -> impl Iterator<Item = (&'static str, &'static str)> {
+    sections(include_str!("journeys.txt"))
+}
+
+/// A section of `errands.txt`.
+pub struct Errand {
+    pub name: &'static str,
+    /// The states of the current case in which it applies, or `any`.
+    pub states: Vec<&'static str>,
+    pub text: &'static str,
+}
+
+pub fn errands() -> impl Iterator<Item = Errand> {
+    sections(include_str!("errands.txt")).map(|(name, section)| {
+        let parts = section.strip_prefix("when ").and_then(|rest| rest.split_once('\n'));
+        let (states, text) = parts.unwrap_or_else(|| panic!("{name}: expected `when STATE…`"));
+        Errand { name, states: states.split(' ').collect(), text }
+    })
+}
+
+/// Returns the steps of a journey or an errand.
 pub fn journey(name: &str) -> Vec<Step> {
-    parse(journeys().find(|(own, _)| *own == name).unwrap_or_else(|| panic!("there is no journey {name}")).1)
+    let mut all = journeys().chain(errands().map(|errand| (errand.name, errand.text)));
+    parse(all.find(|(own, _)| *own == name).unwrap_or_else(|| panic!("there is no journey {name}")).1)
 }

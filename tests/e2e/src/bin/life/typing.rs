@@ -1,4 +1,4 @@
-//! Fills a form as a careful person would. Hidden and prefilled values stay, and every person, file and payment is a new one.
+//! Fills a form as a careful person would. Hidden and prefilled values stay, and every person and file is a new one.
 
 use crate::{centre::Centre, oracles::markers, walk::Walk};
 use okno_e2e::{
@@ -10,8 +10,9 @@ use std::collections::BTreeMap;
 
 /// The choice that stands for a fitting text, file, option or tick.
 pub const ANY: &str = "?";
-/// The choices of a payment's reference: a receipt's number, an id of ГИС ГМП, or the payment that was entered last.
-pub const REFERENCES: [&str; 3] = [ANY, "?long", "?shared"];
+/// The choices of a payment's reference: a new receipt's number, a new id of ГИС ГМП, the payment that was entered last, or one of
+/// the oldest case that has any.
+pub const REFERENCES: [&str; 4] = [ANY, "?long", "?shared", "?oldest"];
 
 const USUAL: [&str; 9] = [
     "last_name",
@@ -134,7 +135,7 @@ impl Typist<'_> {
                 control.options.iter().find(|option| *option == choice).unwrap_or(&control.value).clone(),
             ),
             _ if sum_field(self.form, &control.name).is_some() && REFERENCES.contains(&choice) => {
-                Some(self.walk.ledger.reference(self.centre, choice))
+                Some(self.walk.ledger.reference(self.centre, choice, &self.walk.cases))
             }
             _ if choice == "?case" => self.walk.focus().map(|case| case.number.clone()),
             _ if choice == ANY => self.text(&control).filter(|text| !text.is_empty()),
@@ -179,6 +180,9 @@ impl Typist<'_> {
                 Some(case.receipt_code).filter(|code| !code.is_empty()).unwrap_or("1".into())
             }
             "phone" if is_visitors => markers::phone(markers::parties(&case).first().copied().unwrap_or(0)),
+            "person" if path.starts_with("/privacy") => {
+                people::snils(markers::parties(&case).first().copied().unwrap_or(0))
+            }
             "number" if owner.ends_with("rep") => "5".into(),
             "sms" if self.walk.code.is_empty() => "000000".into(),
             "sms" => self.walk.code.clone(),

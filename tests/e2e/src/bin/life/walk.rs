@@ -3,6 +3,7 @@
 use crate::{
     catalogue,
     centre::{Centre, DAY},
+    coverage::is_served,
     offers::Offer,
     oracles::{markers::Markers, money::Ledger},
     script::Step,
@@ -77,6 +78,7 @@ impl Walk {
     }
 
     pub async fn take(&mut self, centre: &mut Centre, step: &Step) -> Outcome {
+        let step = &Step::parse(&step.to_string().replace("#now", &format!("#{}", self.focus + 1)));
         self.steps.push(step.clone());
         self.transcript.push(step.to_string());
         let outcome = self.act(centre, step).await.unwrap_or(Outcome::Skipped);
@@ -132,6 +134,7 @@ impl Walk {
                 });
                 let offer =
                     exact.or_else(|| offers.iter().find(|offer| offer.name.contains(&step.argument)))?;
+                let step = &self.with_field_ids(step);
                 step.choices.iter().all(|(name, choice)| offer.allows(name, choice)).then_some(())?;
                 let pressed =
                     self.press(centre, step, offer, verb == "press" && *loaded == self.changes).await;
@@ -141,6 +144,9 @@ impl Walk {
                 return Some(if verb == "try" { outcome } else { pressed });
             }
             ("portal", verb) => outcome = self.portal(centre, verb, &argument).await?,
+            ("clerk", "ask") => outcome = self.ask_archive(centre).await?,
+            ("connector", verb) => centre.connector(verb).await?,
+            ("fault", verb) => self.fault(centre, verb, &argument).await?,
             ("security", verb) => self.privacy_request(centre, verb).await?,
             ("editor", "edition") => {
                 catalogue::new_edition(
@@ -155,11 +161,23 @@ impl Walk {
                 centre.restart().await;
             }
             ("auditor", "verify") => self.verify_reports(centre).await,
+            ("auditor", "export") => self.export_cases(centre).await,
             ("auditor", "compare") => self.compare_views(centre).await?,
             _ => panic!("{step}: the verb is unknown, or lacks its argument"),
         }
         self.after_change(centre, &format!("{} {}", step.role(), step.verb), None).await;
         Some(outcome)
+    }
+
+    /// Returns the step with the ids of cases in the names of its fields, such as `after.#1`.
+    fn with_field_ids(&self, step: &Step) -> Step {
+        let with_id = |name: &str| {
+            let (start, number) = name.split_once('#')?;
+            Some(format!("{start}{}", self.cases.get(number.parse::<usize>().ok()?.checked_sub(1)?)?.case_id))
+        };
+        let choices =
+            step.choices.iter().map(|(name, choice)| (with_id(name).unwrap_or(name.clone()), choice.clone()));
+        Step { choices: choices.collect(), ..step.clone() }
     }
 
     async fn press(&mut self, centre: &mut Centre, step: &Step, offer: &Offer, is_fresh: bool) -> Outcome {
@@ -170,7 +188,8 @@ impl Walk {
                 if blank.controls.iter().any(|field| field.name == "sms") {
                     self.read_notices(centre).await;
                 }
-                let (mut form, mut choices) = (blank.clone(), step.choices.clone());
+                let (mut form, shown) = (blank.clone(), self.tabs[&step.tab].0.clone());
+                let mut choices = self.attach(centre, (step.role(), &shown), &mut form, &step.choices).await;
                 let mut typist = Typist { walk: self, centre, form: &mut form, people: BTreeMap::new() };
                 let mut corrections = 0..CORRECTIONS_MAX;
                 let page = loop {
@@ -197,8 +216,9 @@ impl Walk {
         if let Some((blank, form)) = typed.as_ref().filter(|_| offer.request.body.is_some()) {
             let before = self.cases.clone();
             if page.status < 400 {
-                self.ledger.note_form(blank, form);
+                self.ledger.note_form(blank, form, &before);
             }
+            centre.finish_import(step.role(), &page).await;
             self.after_change(centre, &route, Some(blank)).await;
             self.markers.note_upload(form, &before, &self.cases);
             // A refused reception keeps its draft, and the next attempt continues it.
@@ -220,6 +240,9 @@ impl Walk {
                 && page.has("[aria-invalid=true]", ""));
         if is_refused && is_fresh {
             self.judge_refusal(&route, &page);
+        }
+        if !is_refused && is_served(&page) && !page.has("input[name=confirmed]", "") {
+            centre.coverage.submitted.insert(route);
         }
         self.show(centre, &step.tab, page);
         if is_refused { Outcome::Refused } else { Outcome::Done }
@@ -281,6 +304,9 @@ impl Walk {
                 read => v1::Case { changed_at: None, ..read.expect("a case of the walk") },
             };
             self.markers.note_case(case);
+            if let Some(plant) = centre.planted {
+                plant.corrupt_case(case);
+            }
         }
         rows
     }

@@ -1,23 +1,39 @@
-//! Chooses a walk's steps from its seed. It starts with a scripted journey, because random clicks rarely end a reception.
+//! Chooses a walk's steps from its seed, and prefers what the campaign has not reached yet. A walk starts with a scripted journey,
+//! because random clicks rarely end a reception.
 
 use crate::{
     catalogue,
     centre::Centre,
     offers::Offer,
     portal,
-    script::{self, Step},
+    script::{self, Errand, Step},
     typing::{ANY, REFERENCES, sum_field},
+    uploads::SIGNED,
     walk::{Outcome, Walk},
 };
 use okno_checks::random::Random;
 use okno_e2e::pages::Form;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 const STEPS: usize = 60;
-const ERRAND_STEPS_MAX: usize = 10;
+const TRIP_STEPS_MAX: usize = 10;
+/// How much more the walker likes a route or an errand that has never succeeded. That fades with each vain attempt.
+const NOVELTY: u32 = 30;
+/// The chance of an errand instead of a trip, in per cent, if an unfinished one applies and otherwise.
+const ERRAND_CHANCES: (u64, u64) = (35, 20);
+/// The errands that stay frequent after they have been finished, because faults of money need several of them in one walk.
+const MONEY_ERRANDS: [&str; 6] = [
+    "pay again with an old receipt",
+    "vouch for a receipt",
+    "withdraw an order with an old receipt",
+    "move the money",
+    "refund an overpayment",
+    "refund a withdrawal",
+];
+const MONEY_WEIGHT: u32 = 6;
 const SUMS: [&str; 5] = ["300", "500", "1500", "4000", "4000"];
-/// The first step of each kind of errand, with its weight. `#` is a case, mostly the current one.
-const ERRANDS: [(u32, &str); 21] = [
+/// The first step of each kind of random trip, with its weight. `#` is a case, mostly the current one.
+const TRIPS: [(u32, &str); 23] = [
     (90, "clerk open /cases/#"),
     (50, "head open /cases/#"),
     (25, "clerk open /reception"),
@@ -34,6 +50,8 @@ const ERRANDS: [(u32, &str); 21] = [
     (30, "portal"),
     (2, "portal order"),
     (6, "auditor compare #"),
+    (2, "auditor export"),
+    (2, "connector start"),
     (2, "security block #"),
     (4, "editor edition"),
     (1, "editor end-agreements"),
@@ -49,6 +67,8 @@ struct Walker<'a> {
     tried: BTreeMap<(i32, String), u32>,
     /// How much this walk likes each route. A few favourites meet each other more often than equal routes would.
     liking: BTreeMap<String, u32>,
+    /// The errands that this walk has begun.
+    errands: BTreeSet<&'static str>,
 }
 
 pub async fn walk(centre: &mut Centre, seed: u64) -> Walk {
@@ -61,6 +81,7 @@ pub async fn walk(centre: &mut Centre, seed: u64) -> Walk {
         random: Random::new(seed, 0),
         tried: BTreeMap::new(),
         liking: BTreeMap::new(),
+        errands: BTreeSet::new(),
     };
     if walker.walk.follow(walker.centre, &script::journey(start)).await {
         let end = walker.walk.steps.len() + STEPS;
@@ -68,7 +89,10 @@ pub async fn walk(centre: &mut Centre, seed: u64) -> Walk {
             walker.go_on(&last).await;
         }
         while walker.walk.steps.len() < end {
-            walker.errand().await;
+            match walker.choose_errand() {
+                Some(errand) => walker.run(&errand).await,
+                None => walker.trip().await,
+            }
         }
         for step in script::journey("end") {
             walker.take(&step).await;
@@ -86,10 +110,56 @@ impl Walker<'_> {
         choices[self.random.index(choices.len())]
     }
 
-    async fn errand(&mut self) {
+    /// Returns the factor of the weight of a route or an errand.
+    fn novelty(&self, name: &str, has_succeeded: bool) -> u32 {
+        let attempts = self.centre.coverage.chosen.get(name).unwrap_or(&0);
+        if has_succeeded { 1 } else { 3 + NOVELTY / (1 + attempts) }
+    }
+
+    /// Sometimes draws an errand for the current case. An unfinished one that needs a state beyond the acceptance goes first, because
+    /// few cases are in such a state, and not for long.
+    fn choose_errand(&mut self) -> Option<Errand> {
+        let state = format!("{:?}", self.walk.focus().map(|case| case.state()).unwrap_or_default());
+        let is_finished = |errand: &Errand| self.centre.coverage.finished.contains(errand.name);
+        let mut errands = Vec::from_iter(
+            script::errands()
+                .filter(|errand| errand.states == ["any"] || errand.states.contains(&state.as_str())),
+        );
+        let is_urgent = |errand: &Errand| {
+            !is_finished(errand)
+                && !self.errands.contains(errand.name)
+                && !["any", "Accepted"].contains(&errand.states[0])
+        };
+        let chance = if errands.iter().any(is_urgent) {
+            errands.retain(is_urgent);
+            100
+        } else if errands.iter().all(is_finished) {
+            ERRAND_CHANCES.1
+        } else {
+            ERRAND_CHANCES.0
+        };
+        let weights = Vec::from_iter(errands.iter().map(|errand| {
+            let usual = if MONEY_ERRANDS.contains(&errand.name) { MONEY_WEIGHT } else { 1 };
+            usual.max(self.novelty(errand.name, is_finished(errand)))
+        }));
+        self.random.percent(chance).then(|| errands.swap_remove(self.random.weighted(&weights)))
+    }
+
+    async fn run(&mut self, errand: &Errand) {
+        self.errands.insert(errand.name);
+        *self.centre.coverage.chosen.entry(errand.name.into()).or_default() += 1;
+        for step in script::parse(errand.text) {
+            if self.take(&step).await != Outcome::Done {
+                return;
+            }
+        }
+        self.centre.coverage.finished.insert(errand.name);
+    }
+
+    async fn trip(&mut self) {
         let case =
             if self.random.percent(70) { self.walk.focus } else { self.random.index(self.walk.cases.len()) };
-        let line = ERRANDS[self.random.weighted(&ERRANDS.map(|(weight, _)| weight))].1;
+        let line = TRIPS[self.random.weighted(&TRIPS.map(|(weight, _)| weight))].1;
         let more = match line {
             "portal" => self.one_of(&portal::VERBS),
             "portal order" => self.one_of(&[catalogue::EXTRACT, catalogue::AUTOMATIC, "mvd.passport"]),
@@ -104,7 +174,7 @@ impl Walker<'_> {
 
     /// Goes on from a step's page until something is saved. A reception goes on for longer.
     async fn go_on(&mut self, first: &Step) {
-        for pressed in 0..ERRAND_STEPS_MAX {
+        for pressed in 0..TRIP_STEPS_MAX {
             let links = if pressed == 0 && first.argument == "/" { "a" } else { "main a" };
             let Some(offer) = self.choose(&first.tab, links) else { return };
             let is_post = offer.request.body.is_some();
@@ -129,7 +199,7 @@ impl Walker<'_> {
         }
     }
 
-    /// Draws an offer. Buttons have more chances than links, main buttons the most, and tried ones fewer.
+    /// Draws an offer. Buttons have more chances than links, main buttons the most, new routes more, and tried ones fewer.
     fn choose(&mut self, tab: &str, links: &str) -> Option<Offer> {
         let (page, state) = (&self.walk.tabs.get(tab)?.0, self.walk.focus().map_or(0, |case| case.state));
         let (offers, main) = (self.walk.offers(page, links), page.attribute("#next-step", "href"));
@@ -138,24 +208,33 @@ impl Walker<'_> {
                 .iter()
                 .map(|offer| self.centre.coverage.route(offer.request.method(), &offer.request.target)),
         );
-        let weights = Vec::from_iter(offers.iter().zip(&routes).map(|(offer, route)| {
-            let alike = u32::try_from(routes.iter().filter(|other| *other == route).count()).unwrap_or(1);
-            let tried = self.tried.get(&(state, offer.name.clone())).unwrap_or(&0);
-            let liking = *self
-                .liking
-                .entry(route.clone())
-                .or_insert_with(|| if self.random.percent(25) { 12 } else { 1 });
-            match &offer.form {
-                Some((_, button)) if button.has("data-next") && page.url.path().starts_with("/reception") => {
-                    20_000
+        let novelties = Vec::from_iter(
+            routes.iter().map(|route| self.novelty(route, self.centre.coverage.has_reached(route))),
+        );
+        let weights =
+            Vec::from_iter(offers.iter().zip(&routes).zip(novelties).map(|((offer, route), novelty)| {
+                let alike = u32::try_from(routes.iter().filter(|other| *other == route).count()).unwrap_or(1);
+                let tried = self.tried.get(&(state, offer.name.clone())).unwrap_or(&0);
+                let liking = *self
+                    .liking
+                    .entry(route.clone())
+                    .or_insert_with(|| if self.random.percent(25) { 12 } else { 1 });
+                match &offer.form {
+                    Some((_, button))
+                        if button.has("data-next") && page.url.path().starts_with("/reception") =>
+                    {
+                        20_000
+                    }
+                    None if main.as_ref() == Some(&offer.request.target) => 3_000,
+                    form => {
+                        (if form.is_some() { 400 } else { 150 }) * liking.max(novelty) * alike.min(2)
+                            / alike
+                            / (1 + tried)
+                    }
                 }
-                None if main.as_ref() == Some(&offer.request.target) => 3_000,
-                form => {
-                    (if form.is_some() { 400 } else { 150 }) * liking * alike.min(2) / alike / (1 + tried)
-                }
-            }
-        }));
-        let offer = offers.into_iter().nth(self.random.weighted(&weights))?;
+            }));
+        let (offer, route) = offers.into_iter().zip(routes).nth(self.random.weighted(&weights))?;
+        *self.centre.coverage.chosen.entry(route).or_default() += 1;
         *self.tried.entry((state, offer.name.clone())).or_default() += 1;
         Some(offer)
     }
@@ -176,7 +255,11 @@ impl Walker<'_> {
             } else if field.name.ends_with("paid") || sum_field(form, &field.name).is_some() {
                 continue;
             } else if field.kind == "file" && (varies || fields.len() < 8) {
-                ANY
+                if ["certificate", "result", "file"].contains(&field.name.as_str()) {
+                    self.one_of(&[ANY, SIGNED, SIGNED])
+                } else {
+                    ANY
+                }
             } else if varies && field.is_tick() {
                 &field.value
             } else if varies && !field.options.is_empty() {
@@ -188,7 +271,7 @@ impl Walker<'_> {
             };
             // An empty choice would clear even a required field.
             if !choice.is_empty() || !field.has("required") && !field.has("aria-required") {
-                choices.push((field.name.clone(), choice.to_owned()));
+                choices.push((self.walk.without_ids(&field.name), choice.to_owned()));
             }
         }
         choices

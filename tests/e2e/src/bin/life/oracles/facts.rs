@@ -15,6 +15,9 @@ enum Fact {
     Applied,
 }
 
+/// The emulator's unpaid charge.
+const CHARGE_KOPECKS: u64 = 200_000;
+
 const LABELS: [(&str, Fact); 12] = [
     ("Готово до", Fact::Deadline),
     ("будет готов до", Fact::Deadline),
@@ -50,7 +53,8 @@ pub fn value_after(text: &str, label: &str) -> Option<String> {
     })
 }
 
-pub fn disagreeing(coverage: &mut Coverage, text: &str, case: &v1::Case) -> Vec<String> {
+/// With `is_charge`, the text is the payment document for an authority's charge, which is no part of the case's fee.
+pub fn disagreeing(coverage: &mut Coverage, text: &str, case: &v1::Case, is_charge: bool) -> Vec<String> {
     let (owed, mut broken) = (case.obligations.clone().unwrap_or_default(), Vec::new());
     let sum = |kopecks: u64| format!("{},{:02}", kopecks / 100, kopecks % 100);
     for (label, fact) in LABELS {
@@ -60,6 +64,7 @@ pub fn disagreeing(coverage: &mut Coverage, text: &str, case: &v1::Case) -> Vec<
             Fact::Deadline => {
                 Vec::from_iter(case.deadline.clone().unwrap_or_default().date.rsplit('-')).join(".")
             }
+            Fact::Unpaid if is_charge => sum(CHARGE_KOPECKS),
             // A batch's printouts add up its cases.
             Fact::Unpaid | Fact::Paid if !case.batch.is_empty() => continue,
             Fact::Unpaid => sum(owed.unpaid_kopecks),

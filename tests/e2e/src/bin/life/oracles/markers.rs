@@ -29,6 +29,10 @@ pub fn surname(person: u32) -> String {
     format!("М{STEM}{letters}")
 }
 
+pub fn file_name(number: u32) -> String {
+    format!("marked-{number:0WIDTH$}.png")
+}
+
 pub fn phone(person: u32) -> String {
     format!("900{person:07}")
 }
@@ -123,7 +127,7 @@ impl Walk {
         });
         let mut content = std::io::Cursor::new(Vec::new());
         picture.write_to(&mut content, image::ImageFormat::Png).expect("a picture");
-        (format!("marked-{:0WIDTH$}.png", centre.serial), content.into_inner())
+        (file_name(centre.serial), content.into_inner())
     }
 
     /// Finds the markers in a view of `case` to which its reader is not entitled.
@@ -176,8 +180,11 @@ impl Walk {
     pub async fn read_notices(&mut self, centre: &mut Centre) {
         for notice in centre.notices().await {
             let text = String::from_utf8_lossy(&notice.body);
-            if let Some((_, rest)) = text.split_once("код подтверждения ") {
-                self.code = rest.chars().take_while(char::is_ascii_digit).collect();
+            let fields: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
+            if let Some(code) =
+                fields["facts"]["code"].as_str().filter(|_| fields["occasion"] == "booking-code")
+            {
+                self.code = code.to_owned();
             }
             *centre.coverage.comparisons.entry("notices").or_default() += 1;
             let case = self.cases.iter().find(|case| notice.case.contains(&case.case_id));

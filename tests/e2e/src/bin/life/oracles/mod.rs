@@ -1,5 +1,6 @@
 //! Checks that know no feature. Each names a failure without the data of its walk, so that one fault has one message.
 
+mod exports;
 mod facts;
 pub mod markers;
 pub mod money;
@@ -37,12 +38,18 @@ impl Walk {
         };
         let subject = self.cases.iter().find(is_subject).cloned();
         let mut broken = self.disclosed(role, &route, &page.source(), subject.as_ref());
-        self.ledger.note_slip(&page.printed_text());
+        let is_charge = page.trail[0].1.ends_with("/payment");
+        if !is_charge {
+            self.ledger.note_slip(&page.printed_text());
+        }
         if let Some(case) = subject {
             // A stored printout keeps the facts of its day.
             if page.trail[0].0 == "POST" || page.printed_text().is_empty() {
-                broken.extend(facts::disagreeing(&mut centre.coverage, &text, &case));
-                self.ledger.note_printout(&page.printed_text(), &case);
+                broken.extend(facts::disagreeing(&mut centre.coverage, &text, &case, is_charge));
+                if let Some(overdrawn) = self.ledger.note_refund(&page.printed_text(), &case, &self.cases) {
+                    *centre.coverage.comparisons.entry("printed refunds").or_default() += 1;
+                    broken.extend(overdrawn);
+                }
             }
         }
         broken.into_iter().for_each(|invariant| self.fail(format!("{invariant}, at {route}")));
@@ -57,6 +64,8 @@ impl Walk {
         shown: Option<&Form>,
     ) -> BTreeSet<String> {
         let mut broken = BTreeSet::from_iter(self.ledger.check(before, &self.cases, shown));
+        *centre.coverage.comparisons.entry("receipts in several cases").or_default() +=
+            u32::from(self.ledger.is_reused(&self.cases));
         for case in
             self.cases.clone().iter().filter(|case| !before.contains(case) && !case.service.is_empty())
         {
