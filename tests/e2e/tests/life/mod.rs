@@ -10,14 +10,10 @@ fn life(arguments: &[&str]) {
 }
 
 /// Each seed begins with another journey. The seeds stay fixed while `tests/known-faults.toml` has entries.
+/// They share one run, so that the later walks do not repeat the errands that the earlier ones have finished.
 #[test]
-fn eight_walks_meet_only_known_faults() {
-    life(&["walk", "0", "8"]);
-}
-
-#[test]
-fn eight_more_walks_meet_only_known_faults() {
-    life(&["walk", "8", "8"]);
+fn sixteen_walks_meet_only_known_faults() {
+    life(&["walk", "0", "16"]);
 }
 
 #[test]
