@@ -486,6 +486,18 @@ fn a_required_request_that_cannot_be_sent_is_answered_by_letter() {
     }
 }
 
+fn become_head(scene: &mut Scene) {
+    use okno_domain::directory::{Command, Person, Role};
+    let head = Person {
+        id: "head".into(),
+        role: Role::Head,
+        ..scene.world.directory.state.person("anna").unwrap().clone()
+    };
+    scene.world.origin = origin("admin", "root", "");
+    scene.world.directory(&Command::PutPerson(head)).unwrap();
+    scene.world.origin = origin("operator", "head", "");
+}
+
 #[test]
 fn only_a_head_waives_a_request_and_only_one_that_cannot_be_sent() {
     let waive = okno_domain::case::ledger::Command::WaiveRequest {
@@ -495,13 +507,13 @@ fn only_a_head_waives_a_request_and_only_one_that_cannot_be_sent() {
     .into();
     let mut scene = barred();
     assert!(scene.give(&waive).is_err(), "an officer");
-    scene.world.origin = origin("operator", "head", "");
+    become_head(&mut scene);
     scene.give(&waive).unwrap();
     scene.give(&send()).unwrap();
 
     let mut scene = requiring(KIND, level::CLAIMS);
     scene.give(&Command::Advance { step: Step::Accept }).unwrap();
-    scene.world.origin = origin("operator", "head", "");
+    become_head(&mut scene);
     assert_eq!(scene.give(&waive).unwrap_err().reason, "ASK_UNKNOWN");
 }
 

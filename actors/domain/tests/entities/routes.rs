@@ -76,13 +76,13 @@ fn an_authority_issues_its_own_result() {
 
 /// Returns a portal's order that is ready. It has a file as its result, and with `is_on_paper` also a copy on paper.
 fn ready_order(is_on_paper: bool) -> (World, String) {
-    let mut world = world_on(Route::Authority);
+    let mut world = world_on(Route::Centre);
     world.level = okno_domain::level::DELIVERIES;
     let id = world.by(PORTAL, open);
     if is_on_paper {
         world.case(&id, &document("1")).unwrap();
     }
-    send(&mut world, &id);
+    step(&mut world, &id, Step::Accept);
     let (kind, (reference, note, handling)) = ("result".into(), Default::default());
     let form = okno_domain::case::DocumentForm::Copy;
     world.case(&id, &Command::AddDocument { kind, form, sheets: 1, reference, note, handling }).unwrap();

@@ -178,7 +178,7 @@ async fn an_office_with_a_complaint_needs_a_successor(cluster: &Cluster) {
     };
     cluster.officer().call(complaint).await.unwrap();
     admin.call(v1::PutPersonRequest { meta: None, person: Some(person) }).await.unwrap();
-    assert!(oknoctl(cluster, "--yes directory office remove old", &[]).unwrap_err().contains("complaints"));
+    assert!(oknoctl(cluster, "--yes directory office remove old", &[]).unwrap_err().contains("есть жалобы"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

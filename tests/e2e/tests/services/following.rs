@@ -138,3 +138,20 @@ async fn the_successor_of_an_office_finishes_its_parked_receptions() {
     }
     assert!(get(&clerk, "/reception/parked").await.source().contains("Отложенных приёмов нет"));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_correction_of_a_replaced_applicant_does_not_reach_the_new_one() {
+    let (cluster, clerk) = centre().await;
+    let (admin, colleague) = (cluster.admin(), cluster.officer());
+    sale::publish(&admin, sale::plain(&admin, SERVICE, v1::Route::Authority).await, String::new()).await;
+    submit(&clerk, &begin(&clerk, 1, &[("own.0.name", "Справка")]).await, "/reception/print", &[]).await;
+    let v1::Case { case_id, mut applicants, .. } = the_draft(&cluster).await;
+    let other = [("document", "0000 000999"), ("first_name", "Ольга")];
+    submit(&clerk, &get(&clerk, "/reception/applicant").await, "/reception/applicant", &other).await;
+
+    let Some(v1::applicant::Kind::Person(person)) = &mut applicants[0].kind else { panic!("{applicants:?}") };
+    person.name.as_mut().unwrap().first_name = "Инна".into();
+    colleague.call(v1::CorrectApplicantsRequest { case_id, applicants, ..Default::default() }).await.unwrap();
+    let page = get(&clerk, "/reception/applicant").await;
+    assert!(page.source().contains("Ольга") && !page.source().contains("Инна"), "{page:?}");
+}

@@ -98,9 +98,24 @@ impl World {
             let add = Command::AddDocument { kind, form, sheets: 1, reference, note, handling };
             refused.push(("missing document".into(), self.tried(case, &add)));
         }
-        for kind in
-            case.awaited_requests(world.at(self.cluster.now_ms)).into_iter().filter(|_| case.is_open())
-        {
+        for owed in case.owed_requests(world.at(self.cluster.now_ms)).into_iter().filter(|_| case.is_open()) {
+            let kind = owed.kind.code.clone();
+            if owed.obstacle.is_some() {
+                // The case offers a letter instead, and from level 12 a waiver.
+                let letter = okno_domain::case::Step::RequestInteragency {
+                    authority: "МВД".into(),
+                    subject: kind.clone(),
+                };
+                if case.next_steps().contains(&letter.kind()) {
+                    refused.push(("letter".into(), self.tried(case, &Command::Advance { step: letter })));
+                }
+                if self.cluster.level() >= okno_domain::level::DELIVERIES {
+                    let waive =
+                        okno_domain::case::ledger::Command::WaiveRequest { kind, reason: "нет".into() };
+                    refused.push(("waiver".into(), self.tried(case, &waive.into())));
+                }
+                continue;
+            }
             let bodies =
                 vec![RequestBody {
                     subject: "запрос".into(), key: String::new(), body: Content(vec![1])

@@ -4,7 +4,7 @@ use super::cases::{answers, document, opening, start};
 use crate::histories::{
     checks::Invariant::Offered,
     commands::kinds_of,
-    region::{admin, principal},
+    region::{Resident, admin, principal},
     services::{self, FEE},
     world::World,
 };
@@ -23,7 +23,7 @@ use std::sync::Arc;
 
 super::verbs! {
     offline {}
-    online { order Inbox 20, repeat_order Inbox 2, change_order Inbox 6, pay Fee 10, add_to_batch Batches 8, }
+    online { confirm_delivery Papers 30, order Inbox 20, repeat_order Inbox 2, change_order Inbox 6, pay Fee 10, add_to_batch Batches 8, }
 }
 
 /// Returns the portal whose grant lets it report payments.
@@ -49,6 +49,22 @@ fn payment(w: &mut World, kopecks: u64) -> FeeRecord {
     let reference = earlier.unwrap_or_else(|| format!("payment-{}", w.cluster.commands));
     w.payments.entry(reference.clone()).or_insert(kopecks);
     FeeRecord { reference, paid_kopecks: kopecks, ..FeeRecord::default() }
+}
+
+/// Lets the portal confirm that the first applicant of its order has got the result.
+fn confirm_delivery(w: &mut World) -> Option<()> {
+    let case = w.case().filter(|case| case.is_external() && case.state() == State::ReadyForIssue)?;
+    let mut grant = w.cluster.world().directory.grant(Grantee::Portal, &shop().id)?.clone();
+    if grant.actions.insert(Action::ConfirmDelivery) {
+        w.send::<Directory>(&admin(), directory::ENTITY_ID, directory::Command::PutGrant(Box::new(grant)))?;
+    }
+    let first = case.parties().first()?.id;
+    let results = case.documents().filter(|one| one.effective_kind() == "result").map(|one| one.number);
+    let (party, documents) = (w.maybe(|_| first), w.maybe(|_| results.collect()));
+    let confirm = okno_domain::case::ledger::Command::ConfirmDelivery { party, documents };
+    w.send::<Case>(&shop(), case.id(), confirm.into())?;
+    w.tracked().collectors.extend(case.applicants().next().map(Resident::of));
+    Some(())
 }
 
 fn order(w: &mut World) -> Option<()> {

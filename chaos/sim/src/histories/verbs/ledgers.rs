@@ -31,7 +31,7 @@ use std::sync::Arc;
 
 super::verbs! {
     offline { put_payment Fee 8, take_step Papers 10, }
-    online { refund Fee 8, settle_dispute Fee 10, move_case Cancellation 3, move_papers Papers 6, recall Papers 3, return_result Papers 6, name_result Papers 4, confirm_delivery Papers 6, waive_request Papers 2, step_with_batch Batches 14, }
+    online { refund Fee 8, settle_dispute Fee 10, move_case Cancellation 3, move_papers Papers 6, recall Papers 3, return_result Papers 6, name_result Papers 4, waive_request Papers 8, step_with_batch Batches 14, }
 }
 
 fn current(w: &World) -> Option<Arc<Case>> {
@@ -266,17 +266,17 @@ fn name_result(w: &mut World) -> Option<()> {
     w.give(Command::NameResult { documents }.into())
 }
 
-fn confirm_delivery(w: &mut World) -> Option<()> {
-    let case = current(w)?;
-    let collector = case.applicants().next().map(Resident::of);
-    w.give(Command::ConfirmDelivery { party: 0, documents: Vec::new() }.into())?;
-    w.tracked().collectors.extend(collector);
-    Some(())
-}
-
+/// Lets the head waive a required request, after an agreement has forbidden it.
 fn waive_request(w: &mut World) -> Option<()> {
-    let (case, world) = (current(w)?, w.cluster.world());
-    let kind = case.awaited_requests(world.at(w.cluster.now_ms)).pop()?;
+    let owed = |w: &World| {
+        let (case, world) = (current(w).filter(|case| case.is_open())?, w.cluster.world());
+        let owed = case.owed_requests(world.at(w.cluster.now_ms)).pop()?;
+        Some((owed.kind.code.clone(), owed.obstacle.is_some()))
+    };
+    let (kind, is_barred) = owed(w)?;
+    if !is_barred {
+        super::region::agree(w)?;
+    }
     let reason = w.text();
     w.give(Command::WaiveRequest { kind, reason }.into())
 }

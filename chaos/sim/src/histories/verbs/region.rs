@@ -44,7 +44,7 @@ fn publish(w: &mut World) -> Option<()> {
 }
 
 /// Makes an agreement with the authority, which may have ended or end soon.
-fn agree(w: &mut World) -> Option<()> {
+pub(super) fn agree(w: &mut World) -> Option<()> {
     let (case, world, today) = (w.case().filter(|_| w.has_rules())?, w.cluster.world(), w.today());
     let until = w.one_of([None, None, Some(3), Some(-1)])?.map(|days| plus_days(today, days));
     let services = w.maybe(|_| vec![case.head().service.clone()]);

@@ -15,6 +15,7 @@ use okno_domain::{
     case::{
         Case, Command, Reply,
         ledger::{
+            self,
             claims::{Claimants, Standing},
             plans::Plan,
             rehearsal::{self, Cases, Order, Rehearsal, Stop},
@@ -268,6 +269,16 @@ impl Backend {
     }
 }
 
+/// Converts a failure after the call's command has been committed, which must not read as "not applied".
+fn unknown(failure: Failure) -> Failure {
+    Failure::Unknown { reason: failure.reason().to_owned() }
+}
+
+fn moves_money(command: &Command) -> bool {
+    let Command::Ledger(own) = command else { return false };
+    matches!(**own, ledger::Command::Give { .. } | ledger::Command::Take { .. })
+}
+
 impl WriteCall {
     /// Returns a case with a verdict on every payment, for a command that is built from its sums. The verdicts are stored if they can be.
     pub(crate) async fn with_verdicts(&self, case: Case) -> Result<Case> {
@@ -302,10 +313,20 @@ impl WriteCall {
                 if !orders.is_empty() {
                     self.expect_reach(&target, &own).await?;
                 }
+                let changed = Vec::from_iter(
+                    orders.iter().filter(|order| moves_money(&order.command)).map(|order| order.case.clone()),
+                );
                 for order in orders {
                     self.send_order(order).await?;
                 }
-                self.send(target.clone(), own).await?
+                let sent = self.send(target.clone(), own).await?;
+                // Money that another case has got, or got back, is a new claim there.
+                for other in changed.iter().filter(|_| self.can_judge()) {
+                    self.judge_payments(other, self.query.request_id(), self.context.deadline)
+                        .await
+                        .map_err(unknown)?;
+                }
+                sent
             }
         };
         let AnyReply::Case(reply) = reply else { return Err(unexpected_reply()) };
@@ -338,8 +359,6 @@ impl WriteCall {
         if !is_about_fee && !matches!(reply, Reply::Submitted { .. }) {
             return Ok((reply, meta));
         }
-        // The command is committed, so a failure must not read as "not applied".
-        let unknown = |failure: Failure| Failure::Unknown { reason: failure.reason().to_owned() };
         let case = self.case_after(id, meta.as_ref()).await.map_err(unknown)?;
         let (verdict, meta) = if self.can_judge() && (is_about_fee || case.has_claim(Standing::Claimed)) {
             let request_id = further(&self.request, VERDICT).request_id;

@@ -87,7 +87,7 @@ pub async fn changes(reception: &Reception, posted: &Fields) -> PageResult<(Fiel
     Ok((changes, pressed))
 }
 
-pub async fn show(mut reception: Reception) -> PageResult {
+pub async fn show(reception: Reception) -> PageResult {
     if let Some(elsewhere) = super::detour(&reception) {
         return Ok(elsewhere);
     }
@@ -95,7 +95,6 @@ pub async fn show(mut reception: Reception) -> PageResult {
     if !service.has_form {
         return Ok(reception.redirect("documents"));
     }
-    lookup::adopt(&mut reception, &service, &form).await?;
     page(&reception, &service, &form, false).await
 }
 

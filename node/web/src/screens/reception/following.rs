@@ -4,8 +4,8 @@
 //! fields that the case has changed since. Without a digest, the case wins. A batch follows its first case.
 
 use super::{
-    application, documents, draft::Reception, fee, opening, parties, people, scans::Scans, service::Chosen,
-    visits,
+    application, documents, draft::Reception, fee, lookup, opening, parties, people, scans::Scans,
+    service::Chosen, visits,
 };
 use crate::{prelude::*, ui::labels::typed_sum};
 use okno_application::Answers;
@@ -209,6 +209,7 @@ pub async fn follow(reception: &mut Reception) -> PageResult<()> {
         let answers = application::valid(&draft, &chosen.service, &chosen.form);
         take_fields(reception, &mut draft, &note, &stated, &changed, &chosen.service);
         take_answers(&mut draft, answers, &now, &changed, &chosen.service);
+        lookup::fill_blanks(&mut draft, &reception.fields, &chosen.service, &chosen.form);
         take_documents(reception, &mut draft, &mut note, &now, &changed, &chosen.service).await?;
     }
     let names = BTreeSet::from_iter(draft.iter().chain(reception.fields.iter()).map(|(name, _)| name));
@@ -220,6 +221,22 @@ pub async fn follow(reception: &mut Reception) -> PageResult<()> {
     }
     now.noted(reception, note).iter().for_each(|(name, text)| changes.set(name, text));
     reception.record_fields(changes).await
+}
+
+/// Returns true if the clerk has typed somebody else over the party that the field `name` belongs to.
+fn is_replaced(name: &str, draft: &Fields, stated: &Fields, changed: &BTreeSet<String>) -> bool {
+    let count = stated.get("parties").parse().unwrap_or(0);
+    let prefix = (1..count).map(parties::prefix).find(|prefix| name.starts_with(prefix)).unwrap_or_default();
+    let (typed, stored) = (draft.within(&prefix), stated.within(&prefix));
+    let is_changed = |own: &str| changed.contains(&format!("{prefix}{own}"));
+    if typed.get("kind") == "legal_entity" {
+        let inn = okno_application::typed::inn_of_entity(typed.get("inn"));
+        return !is_changed("inn") && inn.as_deref() != Some(stored.get("inn"));
+    }
+    let document = |party: &Fields| {
+        ["applicant.document.series", "applicant.document.number"].map(|source| people::fill(party, source))
+    };
+    !is_changed("document") && document(&typed) != document(&stored)
 }
 
 /// Takes the changed fields of the parties and of the fee.
@@ -246,7 +263,10 @@ fn take_fields(
         let is_same = match name.as_str() {
             "fee_reference" | "fee_paid" | "fee_checked" if has_other_payment => true,
             "fee_reference" => fee::is_same(draft.get(name), stated.get(name)),
-            _ => normal.get(name) == stated.get(name),
+            "parties" | "fee_exemption" | "fee_paid" | "fee_checked" => normal.get(name) == stated.get(name),
+            _ => {
+                normal.get(name) == stated.get(name) || is_replaced(name, &reception.fields, stated, changed)
+            }
         };
         if !is_same {
             draft.put(name, stated.get(name));

@@ -5,7 +5,6 @@ use super::{
     application,
     draft::Reception,
     opening::{self, Contents},
-    people, visits,
 };
 use crate::prelude::*;
 use okno_application::{Answers, Form};
@@ -19,8 +18,6 @@ const NUMBERS: [(&str, &str); 5] = [
     ("kpp", "applicant.kpp"),
     ("address", "applicant.address"),
 ];
-/// The draft's field that is set while the numbers are being requested.
-const REQUESTED: &str = "numbers_requested";
 
 fn is_blank(answer: Option<&Value>) -> bool {
     answer.is_none_or(|answer| answer == "")
@@ -46,43 +43,22 @@ pub async fn begin(reception: &mut Reception) -> PageResult {
         Ok(stored) => stored[0].case_id.clone(),
         Err(error) => return opening::refused(reception, error).await,
     };
-    reception.record([(REQUESTED, "1".to_owned())]).await?;
     Ok(Redirect::to(&format!("/cases/{case_id}#asks")).into_response())
 }
 
-/// Copies the numbers that the draft case has gained to the reception's applicant and to its blank answers.
-pub async fn adopt(reception: &mut Reception, service: &v1::Service, form: &Form) -> PageResult<()> {
-    let draft = &reception.fields;
-    if !draft.has(REQUESTED) || !draft.has("opened") {
-        return Ok(());
-    }
-    let case = visits::case(&reception.signed, draft.get("opened")).await?;
-    let found = case.applicants.first().map(people::write).unwrap_or_default();
-    let person = |party: &Fields| {
-        ["applicant.document.series", "applicant.document.number"].map(|source| people::fill(party, source))
-    };
-    let gained: Vec<_> =
-        NUMBERS.into_iter().filter(|(name, _)| found.has(name) && !draft.has(name)).collect();
-    // The clerk may have replaced the applicant since the case was opened.
-    let is_other_company = draft.get("kind") == "legal_entity"
-        && okno_application::typed::inn_of_entity(draft.get("inn")).as_deref() != Some(found.get("inn"));
-    if gained.is_empty() || is_other_company || person(&found) != person(draft) {
-        return Ok(());
-    }
-    let (mut changes, mut answers) = (Fields::default(), application::typed(draft, service));
-    for (name, source) in gained {
-        changes.set(name, found.get(name));
-        let Some(answers) = &mut answers else { continue };
+/// Enters the numbers that the applicant has gained since `before` into the blank answers that ask for them.
+pub fn fill_blanks(draft: &mut Fields, before: &Fields, service: &v1::Service, form: &Form) {
+    let Some(mut answers) = application::typed(draft, service) else { return };
+    let mut is_changed = false;
+    for (name, source) in NUMBERS.into_iter().filter(|(name, _)| draft.has(name) && !before.has(name)) {
         for field in form.fields.iter().filter(|field| field.fill == source) {
             if is_blank(answers.get(&field.name)) {
-                answers.insert(field.name.clone(), found.get(name).into());
+                answers.insert(field.name.clone(), draft.get(name).into());
+                is_changed = true;
             }
         }
     }
-    if let Some(answers) = answers {
-        changes.set("answers", Value::Object(answers).to_string());
+    if is_changed {
+        draft.put("answers", &Value::Object(answers).to_string());
     }
-    changes.set(REQUESTED, "");
-    let (base, turn) = (reception.base(), draft.get("turn").to_owned());
-    reception.save(&base, &turn, changes).await
 }

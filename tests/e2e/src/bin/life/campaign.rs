@@ -19,9 +19,6 @@ pub struct Fault {
     pub says: String,
     #[serde(default)]
     pub script: String,
-    /// The node's background work ends the fault, so the script shows it only when the oracles look first.
-    #[serde(default)]
-    is_race: bool,
 }
 
 pub fn known_faults(found_by: &str) -> Vec<Fault> {
@@ -156,7 +153,7 @@ pub async fn known(centre: &mut Centre) -> bool {
         }
         let walk = &walks[&fault.script];
         let mut problems = new_failures(walk);
-        if !fault.is_race && !walk.failures.keys().any(|failure| failure.contains(&fault.says)) {
+        if !walk.failures.keys().any(|failure| failure.contains(&fault.says)) {
             problems.push(format!(
                 "the script no longer fails with {:?}; make it a journey, and remove the entry",
                 fault.says

@@ -83,10 +83,17 @@ pub async fn install(cluster: &Cluster) -> BTreeMap<String, String> {
     };
     admin.call(signatory).await.expect("a СНИЛС");
     admin.call(receipts::rating_rules()).await.expect("the rules of ratings");
-    let actions =
-        ["open-cases", "add-documents", "withdraw", "read-cases", "read-results", "report-payments"]
-            .map(String::from)
-            .into();
+    let actions = [
+        "open-cases",
+        "add-documents",
+        "withdraw",
+        "read-cases",
+        "read-results",
+        "report-payments",
+        "confirm-delivery",
+    ]
+    .map(String::from)
+    .into();
     let grant = Some(v1::Grant { kind: "portal".into(), id: "region".into(), actions, ..Default::default() });
     admin.call(v1::PutGrantRequest { meta: None, grant }).await.expect("the portal's grant");
     let mut examples = BTreeMap::new();

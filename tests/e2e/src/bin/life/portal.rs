@@ -9,7 +9,8 @@ use crate::{
 use okno_client::v1::{self, CaseState, advance_case_request::Step};
 use okno_e2e::{desk, people};
 
-pub const VERBS: [&str; 8] = ["repeat", "amend", "pay", "pay ?oldest", "attach", "scan", "fetch", "withdraw"];
+pub const VERBS: [&str; 9] =
+    ["repeat", "amend", "pay", "pay ?oldest", "attach", "scan", "fetch", "confirm", "withdraw"];
 
 impl Walk {
     pub async fn portal(&mut self, centre: &mut Centre, verb: &str, argument: &str) -> Option<Outcome> {
@@ -90,6 +91,11 @@ impl Walk {
                     .step(&case_id, Step::Withdraw(v1::WithdrawStep { reason: "Передумал".into() }))
                     .await
                     .map(drop),
+                "confirm"
+                    if case.state() == CaseState::ReadyForIssue && case.service == catalogue::AUTOMATIC =>
+                {
+                    portal.call(v1::ConfirmDeliveryRequest { case_id, ..Default::default() }).await.map(drop)
+                }
                 "fetch" => {
                     let scans = portal.call(v1::ListScansRequest { case_id, read: None }).await.ok()?.scans;
                     portal.client.download_file(&scans.last()?.files.first()?.id).await.map(drop)

@@ -409,7 +409,11 @@ impl Case {
                 && self.handover.is_none()
                 && self.links.is_none()
                 && *self.ledger()
-                    == crate::case::ledger::Ledger { indexed: self.ledger().indexed, ..Default::default() });
+                    == crate::case::ledger::Ledger {
+                        indexed: self.ledger().indexed,
+                        lists: self.ledger().lists.clone(),
+                        ..Default::default()
+                    });
         if is_untouched { Ok(()) } else { Err(refuse(IMPORT_IN_USE)) }
     }
 
