@@ -508,13 +508,13 @@ fn only_a_head_waives_a_request_and_only_one_that_cannot_be_sent() {
     let mut scene = barred();
     assert!(scene.give(&waive).is_err(), "an officer");
     become_head(&mut scene);
-    scene.give(&waive).unwrap();
+    scene.world.case(&scene.id, &waive).unwrap();
     scene.give(&send()).unwrap();
 
     let mut scene = requiring(KIND, level::CLAIMS);
     scene.give(&Command::Advance { step: Step::Accept }).unwrap();
     become_head(&mut scene);
-    assert_eq!(scene.give(&waive).unwrap_err().reason, "ASK_UNKNOWN");
+    assert_eq!(scene.world.case(&scene.id, &waive).unwrap_err().reason, "ASK_UNKNOWN");
 }
 
 #[test]

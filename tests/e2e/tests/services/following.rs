@@ -142,8 +142,7 @@ async fn the_successor_of_an_office_finishes_its_parked_receptions() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_correction_of_a_replaced_applicant_does_not_reach_the_new_one() {
     let (cluster, clerk) = centre().await;
-    let (admin, colleague) = (cluster.admin(), cluster.officer());
-    sale::publish(&admin, sale::plain(&admin, SERVICE, v1::Route::Authority).await, String::new()).await;
+    let colleague = cluster.officer();
     submit(&clerk, &begin(&clerk, 1, &[("own.0.name", "Справка")]).await, "/reception/print", &[]).await;
     let v1::Case { case_id, mut applicants, .. } = the_draft(&cluster).await;
     let other = [("document", "0000 000999"), ("first_name", "Ольга")];

@@ -208,9 +208,9 @@ pub fn placed(
     let row = free.filter(|_| !former.starts_with("own.")).unwrap_or_else(|| former.to_owned());
     let title = match listed {
         _ if !document.note.is_empty() => &document.note,
-        Some(row) => row.label(l),
-        None if document.kind == OTHER => l.t("Иной документ", "Other document"),
-        None => &document.kind,
+        Some(row) if !row.label(l).is_empty() => row.label(l),
+        _ if document.kind == OTHER => l.t("Иной документ", "Other document"),
+        _ => &document.kind,
     };
     let mut own = row_of(document, title);
     [("kind", &*document.kind), ("note", &document.note), ("title", title)]
