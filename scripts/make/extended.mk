@@ -7,7 +7,7 @@ CLIENTS := sh tests/clients/install.sh $(TOOLS)/package && $(TOOLS)/package/venv
 # An outside server refuses requests that are signed at another time than its own.
 BUCKET_TESTS = env TEST_TIME=now $(NEXTEST) nextest run $(WORKSPACE) -E 'package(okno-bucket) | test(/(_|::)buckets?(_|::|$$)/) | test(every_claimed_moment)'
 
-test-extended: check-manual chromium firefox check-bucket check-ceph check-vips check-asterisk check-dashboards check-stock-tools bench-clients check-packages check-deploy check-setup check-install walks $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## the tests that need root, outside servers, other browsers or outside data
+test-extended: check-manual chromium firefox check-bucket check-ceph check-vips check-asterisk check-dashboards check-stock-tools bench-clients check-packages check-deploy check-setup check-install walks variations $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## the tests that need root, outside servers, other browsers or outside data
 	@$(if $(RELEASES),,echo "test-extended: RELEASES is not set, so check-released did not run")
 	@$(if $(DIR),,echo "test-extended: DIR is not set, so vectors did not run")
 	$(if $(SERVICES),$(MAKE) real-services DIR="$(SERVICES)",@echo "test-extended: SERVICES is not set, so real-services did not run")
@@ -23,6 +23,9 @@ prove: setup-drills build ## all fault tests with new seeds: every mutant, prope
 
 walks: setup-test build ## walk through the pages at random, under checks: make walks SEED=<first> WALKS=<count>
 	$(BIN)/life walk $(SEED) $(WALKS)
+
+variations: setup-test build ## play the journeys through every entrance, among changes, and with each read failing once
+	$(BIN)/record-release vary
 
 # The year runs at the priority of the node's backups, which it would otherwise starve.
 year: setup-test build ## run one office for 13 simulated months, report what grew, and restore it
@@ -83,5 +86,5 @@ fuzz: $(FUZZ) ## fuzz one parser for ten minutes: make fuzz ONLY=<name of a file
 	$(FUZZ) run --fuzz-dir tests/fuzz --dev --sanitizer none --features libfuzzer fuzz-$(ONLY) $(CACHE)/corpus/$(ONLY) -- \
 		-dict=tests/fuzz/dictionaries/$(ONLY).dict -max_total_time=$(FUZZ_SECONDS) -timeout=10
 
-.PHONY: test-extended prove walks year chromium firefox check-manual check-bucket check-ceph check-vips check-asterisk \
+.PHONY: test-extended prove walks variations year chromium firefox check-manual check-bucket check-ceph check-vips check-asterisk \
 	check-dashboards check-stock-tools bench-clients real-services vectors fuzz

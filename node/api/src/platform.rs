@@ -27,6 +27,14 @@ impl Platform {
         }
     }
 
+    /// Returns the cluster's generation, which every restore raises. An office server needs none, because it erases nothing by term.
+    pub fn generation(&self) -> u64 {
+        match self {
+            Self::Node(member) => member.cluster.origin().0,
+            Self::Office(_) => 0,
+        }
+    }
+
     /// Returns the cluster's feature level, as known locally.
     pub fn level(&self) -> u32 {
         match self {

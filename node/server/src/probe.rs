@@ -1,14 +1,15 @@
-//! What tests can ask `okno-faulty` on its metrics port: the pending work, the work done so far, and the stored rows.
+//! What tests can ask `okno-faulty` on its metrics port: the pending work, the work done so far, and the stored rows. They can also fail a read.
 
 use axum::{
     Router,
     body::Bytes,
+    extract::Path,
     routing::{get, post},
 };
 use okno_api::backend::Backend;
 use okno_domain::{draft::OFFICE_QUOTA, rows::Table};
 use okno_infra::metrics::CALLS;
-use okno_storage::{engine::Cf, error::StorageError, keys, rocks::READS, state::StateReader};
+use okno_storage::{engine::Cf, error::StorageError, keys, read_faults, rocks::READS, state::StateReader};
 use std::{
     collections::BTreeMap,
     ops::ControlFlow,
@@ -33,6 +34,7 @@ pub(crate) fn router(backend: Arc<Backend>, reader: StateReader) -> Router {
             "/probe/work",
             get(async || format!("{:?}", [&READS, &ALLOCATED, &CALLS].map(|count| count.load(Relaxed)))),
         )
+        .route("/probe/fail-read/{n}", post(async |Path(n): Path<u64>| read_faults::fail_nth(n).to_string()))
         .route("/probe/quotas", get(async move || json(|| quotas(&counted))))
         .route("/probe/routes", get(async || okno_web::describe_routes()))
 }

@@ -34,6 +34,7 @@ pub mod members;
 pub mod memory;
 pub mod mutants;
 pub mod priority;
+pub mod read_faults;
 pub mod recover;
 #[cfg(feature = "rocksdb")]
 pub mod rocks;

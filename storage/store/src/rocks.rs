@@ -456,6 +456,7 @@ fn walk<'a>(
         iterator.seek_to_first();
     }
     count_read();
+    crate::read_faults::next_read()?;
     while let Some((key, value)) = iterator.item() {
         count_read();
         if visit(key, value).is_break() {
@@ -482,6 +483,7 @@ fn count_read() {
 impl Read for RocksEngine {
     fn get(&self, cf: Cf, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
         count_read();
+        crate::read_faults::next_read()?;
         let found = self.0.db.get_cf(self.0.family(cf), key).map_err(engine_error)?;
         Ok(found.map(Bytes::from))
     }
@@ -607,6 +609,7 @@ impl RocksView {
 impl Read for RocksView {
     fn get(&self, cf: Cf, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
         count_read();
+        crate::read_faults::next_read()?;
         let found = self.snapshot.get_cf(self.shared.family(cf), key).map_err(engine_error)?;
         Ok(found.map(Bytes::from))
     }

@@ -45,6 +45,9 @@ pub struct Record {
     pub verified: Value,
 }
 
+/// The name that stands for today's code where a release is expected.
+pub const UNRELEASED: &str = "unreleased";
+
 /// A call of `okno.v1`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordedCall {
@@ -75,6 +78,9 @@ impl RecordedCall {
 
 /// The contracts that a release was published with, by its name.
 pub fn contracts(release: &str) -> DescriptorPool {
+    if release == UNRELEASED {
+        return DescriptorPool::decode(okno_proto::FILE_DESCRIPTOR_SET).expect("a descriptor image");
+    }
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../proto/released/{release}.binpb"));
     let image = std::fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     DescriptorPool::decode(&image[..]).expect("a descriptor image")

@@ -51,6 +51,7 @@ use okno_runtime::{
     admission::Arrival,
     intake::{Intake, Rejection},
 };
+use okno_storage::read_faults;
 use std::{
     convert::Infallible,
     ops::ControlFlow,
@@ -322,7 +323,7 @@ where
         let rule = &access::RULES[rule_index];
         let state = self.state.clone();
         // The handler does nothing until it is polled.
-        let call = AssertUnwindSafe(self.inner.call(request)).catch_unwind();
+        let call = read_faults::of_call(AssertUnwindSafe(self.inner.call(request)).catch_unwind());
         async move {
             let _place = match arrival {
                 Some(arrival) => {

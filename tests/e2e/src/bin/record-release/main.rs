@@ -33,10 +33,11 @@ use std::{
 };
 
 const USAGE: &str = "usage: record-release data NAME FOLDER [young] | journeys NAME SOURCES FOLDER \
-                     | replay [NAME [uncorrected]] | coverage";
+                     | replay [NAME [uncorrected]] | coverage | vary [STRIDE]";
 /// A Monday, when the centre opens; the office is seven hours ahead.
 const FOUNDED: &str = "2026-11-09T02:10:00Z";
-const RUN_MAX: Duration = Duration::from_secs(600);
+/// The journeys must end within the hour in which they begin.
+const RUN_MAX: Duration = Duration::from_secs(2_400);
 /// Files omitted from the recorded data directory: RocksDB's own log, the lock file and the reserved space.
 const LEFT_OUT: [&str; 3] = ["LOG", "lock", "reserve"];
 
@@ -68,6 +69,11 @@ async fn main() -> ExitCode {
         // A replay starts this command under its clock, once for each of its passes.
         ["pass", name, pass, settings, output] if has_own_clock() => {
             journeys::replay::pass(name, pass, settings, Path::new(output)).await
+        }
+        ["vary"] | ["vary", _] if !has_own_clock() => again_at(journeys::RECORDED_AT, &arguments).await,
+        ["vary"] => journeys::variations::check(1).await,
+        ["vary", stride] if let Ok(stride @ 1..) = stride.parse() => {
+            journeys::variations::check(stride).await
         }
         ["coverage"] => journeys::coverage::check(),
         _ => {

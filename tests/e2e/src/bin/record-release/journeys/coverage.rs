@@ -3,7 +3,7 @@
 //! The methods come from the release's contract, and the posts from its own router. Each of them must succeed in the
 //! recording, unless `tests/e2e/data/journeys/unrecorded.toml` says why it need not.
 
-use super::{Record, Sent, facts, files, fits, read};
+use super::{Record, Sent, Step, facts, files, fits, read};
 use okno_e2e::{PATIENCE, cluster::Cluster, http, released::contracts};
 use regex_lite::Regex;
 use serde::Deserialize;
@@ -15,7 +15,7 @@ use std::{
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Unrecorded {
+pub(super) struct Unrecorded {
     /// Patterns of the methods and posts that change no case.
     change_no_case: Vec<String>,
     /// The methods and posts that cannot succeed in a journey, with the reason. Their refusal must be recorded.
@@ -52,29 +52,38 @@ pub async fn posts_of(cluster: &Cluster, sources: &Path) -> BTreeSet<String> {
     posts
 }
 
-pub fn check() -> Result<(), String> {
-    let text = read(&super::data().join("journeys/unrecorded.toml"));
-    let unrecorded: Unrecorded =
-        toml::from_str(&text).map_err(|error| format!("unrecorded.toml: {error}"))?;
-    let mut unused =
-        BTreeSet::from_iter(unrecorded.change_no_case.iter().chain(unrecorded.only_refused.keys()));
-    let mut problems = Vec::new();
-    for release in super::releases() {
-        let (methods, posts) = (changing_methods(&release), Record::of(&release).posts);
-        let outcomes = outcomes(&release, &posts);
+impl Unrecorded {
+    pub(super) fn read() -> Self {
+        toml::from_str(&read(&super::data().join("journeys/unrecorded.toml"))).expect("unrecorded.toml")
+    }
+
+    pub(super) fn may_change_case(&self, name: &str) -> bool {
+        !self.change_no_case.iter().any(|pattern| fits(pattern, name))
+    }
+
+    /// Returns the methods and posts that change a case and succeed in none of these steps, with the entries that have excused others.
+    pub(super) fn missing(
+        &self,
+        release: &str,
+        posts: &BTreeSet<String>,
+        steps: &[Step],
+    ) -> (Vec<String>, BTreeSet<&String>) {
+        let (methods, outcomes) = (changing_methods(release), outcomes(steps, posts));
+        let (mut problems, mut used) = (Vec::new(), BTreeSet::new());
         let (mut succeed, mut refused, mut without_case) = (0, 0, 0);
-        for name in methods.iter().chain(&posts) {
-            let excuse = unrecorded.change_no_case.iter().find(|pattern| fits(pattern, name));
-            if let Some(pattern) = excuse {
-                unused.remove(pattern);
+        for name in methods.iter().chain(posts) {
+            if let Some(pattern) = self.change_no_case.iter().find(|pattern| fits(pattern, name)) {
+                used.insert(pattern);
                 without_case += 1;
             } else if outcomes.get(name) == Some(&true) {
                 succeed += 1;
-            } else if outcomes.contains_key(name) && unrecorded.only_refused.contains_key(name) {
-                unused.remove(name);
+            } else if let Some((entry, _)) = self.only_refused.get_key_value(name)
+                && outcomes.contains_key(name)
+            {
+                used.insert(entry);
                 refused += 1;
             } else {
-                problems.push(format!("{name} of {release} succeeds in no recorded journey"));
+                problems.push(format!("{name} of {release} succeeds in no journey"));
             }
         }
         println!(
@@ -83,13 +92,27 @@ pub fn check() -> Result<(), String> {
             methods.len(),
             posts.len()
         );
+        (problems, used)
+    }
+}
+
+pub fn check() -> Result<(), String> {
+    let unrecorded = Unrecorded::read();
+    let mut unused =
+        BTreeSet::from_iter(unrecorded.change_no_case.iter().chain(unrecorded.only_refused.keys()));
+    let mut problems = Vec::new();
+    for release in super::releases() {
+        let (missing, used) =
+            unrecorded.missing(&release, &Record::of(&release).posts, &super::read_steps(&release));
+        problems.extend(missing);
+        unused.retain(|entry| !used.contains(entry));
     }
     problems.extend(unused.iter().map(|entry| format!("unrecorded.toml no longer needs {entry}")));
     if problems.is_empty() { Ok(()) } else { Err(problems.join("\n")) }
 }
 
 /// Returns the methods whose request has a request id.
-fn changing_methods(release: &str) -> BTreeSet<String> {
+pub(super) fn changing_methods(release: &str) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for service in contracts(release).services().filter(|service| service.package_name() == "okno.v1") {
         let changing = service.methods().filter(|method| method.input().get_field_by_name("meta").is_some());
@@ -99,9 +122,9 @@ fn changing_methods(release: &str) -> BTreeSet<String> {
 }
 
 /// Returns the recorded methods and posts, and whether each has ever succeeded.
-fn outcomes(release: &str, posts: &BTreeSet<String>) -> BTreeMap<String, bool> {
+fn outcomes(steps: &[Step], posts: &BTreeSet<String>) -> BTreeMap<String, bool> {
     let mut outcomes = BTreeMap::new();
-    for step in super::read_steps(release) {
+    for step in steps {
         let name = match &step.sent {
             Sent::Call(call) => Some(&call.method),
             // A literal segment sorts before `{`, and wins as it does in the router.

@@ -35,8 +35,9 @@ const OF_BODY: &[&str] = &["sha256", "okno.v1.BodyReference.bytes"];
 const SETS: &[&str] = &["warnings", "next_steps"];
 
 /// The hidden fields by which a node recognizes its own page, with the start of their routes: a digest of the times at which
-/// documents were added, and the count of a draft's writes. A post returns what the page had.
-const STAMPS: [(&str, &str); 2] = [("/handing-out/", "seen"), ("/reception/", "base")];
+/// documents were added, the count of a draft's writes, and the id of its last change. A post returns what the page had.
+const STAMPS: [(&str, &str); 3] =
+    [("/handing-out/", "seen"), ("/reception/", "base"), ("/reception/", "turn")];
 
 /// The facts of a response or of a case, with the random values that were taken out of them.
 #[derive(Debug, Clone, Default)]

@@ -3,6 +3,7 @@
 //! [`record`] turns the lines of a [`script`] into requests, as the release's own contract and pages offer them.
 //! [`replay`] sends those requests to today's node. Both use one [`player`], which reduces what happens to [`facts`].
 //! [`corrections`] lists the differences that are intended, and [`coverage`] checks that no method or post is left out.
+//! [`variations`] plays the same scripts on today's node while something else happens.
 
 pub mod corrections;
 pub mod coverage;
@@ -13,7 +14,9 @@ pub mod record;
 pub mod replay;
 mod script;
 mod signer;
+mod stage;
 mod start;
+pub mod variations;
 
 use facts::Facts;
 use flate2::{Compression, read::GzDecoder, write::GzEncoder};
@@ -82,6 +85,16 @@ pub struct Record {
 impl Record {
     fn of(release: &str) -> Self {
         serde_json::from_str(&read(&recording(release).join("record.json"))).expect("a record")
+    }
+}
+
+impl Sent {
+    /// Returns true for a post, and for a call that has a request id.
+    fn is_change(&self) -> bool {
+        match self {
+            Self::Call(call) => call.request.get("meta").is_some(),
+            Self::Page(page) => page.body.is_some(),
+        }
     }
 }
 

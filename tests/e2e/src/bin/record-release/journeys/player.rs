@@ -108,18 +108,35 @@ impl<'a> Player<'a> {
 
     /// Sends a request. If it may have changed something, the journey's cases are read again.
     pub async fn send(&mut self, sent: &Sent) -> (Response, Seen) {
-        let mut seen = Seen::default();
-        let (response, may_change) = match sent {
-            Sent::Call(call) => {
-                (Response::Call(self.call(call, &mut seen).await), call.request.get("meta").is_some())
+        let response = match sent {
+            Sent::Call(call) => Response::Call(self.applied(call).await),
+            Sent::Page(_) => self.attempt(sent).await,
+        };
+        self.observe(sent, response).await
+    }
+
+    /// Sends a request once, and reads nothing else.
+    pub async fn attempt(&mut self, sent: &Sent) -> Response {
+        match sent {
+            Sent::Call(call) => Response::Call(self.callers.messages(call).await),
+            Sent::Page(request) => Response::Page(self.visit(request).await.into()),
+        }
+    }
+
+    /// Reduces the final response to a request to its facts, and reads what the request has stored.
+    pub async fn observe(&mut self, sent: &Sent, response: Response) -> (Response, Seen) {
+        let seen = self.seen(sent, &response);
+        let may_change = match (sent, &response) {
+            (Sent::Call(call), Response::Call(Ok(_))) => {
+                let replied = seen.facts.get("reply.case_id").map(String::as_str);
+                if let Some(id) = call.request["case_id"].as_str().or(replied) {
+                    self.follow(id);
+                }
+                sent.is_change()
             }
-            Sent::Page(request) => {
-                let page = self.visit(request).await;
-                seen.page(&page);
-                // Some pages open a draft when they are shown, and lead to it.
-                let is_redirect = page.headers.contains_key("location");
-                (Response::Page(page.into()), request.body.is_some() || is_redirect)
-            }
+            // Some pages open a draft when they are shown, and lead to it.
+            (_, Response::Page(page)) => sent.is_change() || page.headers.contains_key("location"),
+            _ => sent.is_change(),
         };
         if may_change {
             self.settle().await;
@@ -138,6 +155,23 @@ impl<'a> Player<'a> {
         let mut seen = seen.with_names(&names);
         seen.chosen.extend(names);
         (response, seen)
+    }
+
+    /// Reduces a response to its facts.
+    pub fn seen(&self, sent: &Sent, response: &Response) -> Seen {
+        let mut seen = Seen::default();
+        match response {
+            Response::Page(page) => seen.page(page),
+            Response::Call(Err(status)) => seen.refusal(status),
+            Response::Call(Ok(messages)) => {
+                seen.note("status", "Ok");
+                let is_stream = matches!(sent, Sent::Call(call) if self.callers.method(&call.method).is_server_streaming());
+                for (n, message) in messages.iter().enumerate() {
+                    seen.message(&if is_stream { format!("reply[{n}]") } else { "reply".into() }, message);
+                }
+            }
+        }
+        seen
     }
 
     /// Returns the facts of the journey's cases, such as `#1.case.state`.
@@ -170,20 +204,6 @@ impl<'a> Player<'a> {
         }
     }
 
-    async fn call(&mut self, call: &RecordedCall, seen: &mut Seen) -> Result<Vec<DynamicMessage>, Status> {
-        let messages = self.applied(call).await.inspect_err(|status| seen.refusal(status))?;
-        seen.note("status", "Ok");
-        let is_stream = self.callers.method(&call.method).is_server_streaming();
-        for (n, message) in messages.iter().enumerate() {
-            seen.message(&if is_stream { format!("reply[{n}]") } else { "reply".into() }, message);
-        }
-        let named = call.request["case_id"].as_str().or(seen.facts.get("reply.case_id").map(String::as_str));
-        if let Some(id) = named {
-            self.follow(id);
-        }
-        Ok(messages)
-    }
-
     /// Makes a call, and repeats it as a client does while the node says that it was not applied.
     async fn applied(&self, call: &RecordedCall) -> Result<Vec<DynamicMessage>, Status> {
         eventually(&call.method, PATIENCE, async || {
@@ -196,11 +216,16 @@ impl<'a> Player<'a> {
         .await
     }
 
-    async fn visit(&mut self, sent: &PageRequest) -> Page {
-        if !self.browsers.contains_key(&sent.role) {
-            let browser = start::browser(self.callers.cluster(), &sent.role).await;
-            self.browsers.insert(sent.role.clone(), browser);
+    /// Opens a role's browser and signs it in, unless it is open.
+    pub async fn sign_in(&mut self, role: &str) {
+        if !self.browsers.contains_key(role) {
+            let browser = start::browser(self.callers.cluster(), role).await;
+            self.browsers.insert(role.into(), browser);
         }
+    }
+
+    async fn visit(&mut self, sent: &PageRequest) -> Page {
+        self.sign_in(&sent.role).await;
         let body = sent.body.clone().map(|(kind, content)| (kind, content.into_bytes()));
         let mut request = Request { body, stops: true, ..Request::get(&sent.target) };
         if sent.role == start::APPLICANT {

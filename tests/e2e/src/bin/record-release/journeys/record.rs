@@ -6,7 +6,9 @@ use super::{
     player::{Player, Response},
     pressing,
     script::{Line, Scripts},
-    signer, start,
+    signer,
+    stage::Stage,
+    start,
 };
 use base64::{Engine, prelude::BASE64_STANDARD};
 use okno_e2e::{
@@ -19,29 +21,12 @@ use std::{collections::BTreeMap, fs, path::Path};
 
 /// Writes `data`, `signer`, `steps.jsonl.gz` and `record.json` into a folder.
 pub async fn all(release: &str, sources: &Path, folder: &Path) -> Result<(), String> {
-    let mut cluster = start::prepare();
-    signer::create(&cluster, folder);
-    let _signer = signer::start(&cluster).await;
-    cluster.start_all();
-    cluster.wait_ready().await;
-    start::fill(&cluster, sources).await;
-    let scripts = Scripts::read(cluster.status(1).await.expect("the node serves").level);
-    let mut recorder = Recorder::new(Player::new(&cluster, release).await, release, BTreeMap::new());
-    recorder.journey(&scripts, "start").await?;
-    let variables = recorder.into_variables();
-    assert!(cluster.terminate(1).await.success());
-    crate::copy(&cluster.entry(1).data, &folder.join("data"));
-
-    cluster.start_all();
-    cluster.wait_ready().await;
-    let mut recorder = Recorder::new(Player::new(&cluster, release).await, release, variables);
-    let mut failures = Vec::new();
-    for journey in scripts.journeys() {
-        failures.extend(recorder.journey(&scripts, journey).await.err());
-    }
+    let stage = Stage::set_up(release, sources, folder).await?;
+    let (cluster, scripts, mut recorder) = (&stage.cluster, &stage.scripts, stage.recorder().await);
+    let failures = recorder.journeys(scripts, &scripts.journeys()).await;
     assert!(now() < crate::moment(REPLAYED_AT), "the recording took too long");
     super::write_steps(folder, &recorder.steps);
-    let posts = coverage::posts_of(&cluster, sources).await;
+    let posts = coverage::posts_of(cluster, sources).await;
     let record = Record { cluster: cluster.file.cluster_id.to_string(), posts };
     let text = serde_json::to_string_pretty(&record).expect("JSON") + "\n";
     fs::write(folder.join("record.json"), text).expect("the folder is writable");
@@ -61,21 +46,21 @@ enum Shown {
     Redirect(String),
 }
 
-struct Recorder<'a> {
-    player: Player<'a>,
+pub struct Recorder<'a> {
+    pub player: Player<'a>,
     /// The name of each method's service in the release's contract.
     services: BTreeMap<String, String>,
     variables: BTreeMap<String, Value>,
     tabs: BTreeMap<String, Shown>,
-    steps: Vec<Step>,
+    pub steps: Vec<Step>,
     journey: String,
     stored: Facts,
     /// The last response.
-    response: Option<Response>,
+    pub response: Option<Response>,
 }
 
 impl<'a> Recorder<'a> {
-    fn new(player: Player<'a>, release: &str, variables: BTreeMap<String, Value>) -> Self {
+    pub fn new(player: Player<'a>, release: &str, variables: BTreeMap<String, Value>) -> Self {
         let mut services = BTreeMap::new();
         for service in contracts(release).services().filter(|one| one.package_name() == "okno.v1") {
             services.extend(service.methods().map(|method| (method.name().into(), service.name().into())));
@@ -84,20 +69,33 @@ impl<'a> Recorder<'a> {
         Self { player, services, variables, tabs, steps, journey, stored, response: None }
     }
 
-    fn into_variables(self) -> BTreeMap<String, Value> {
+    pub fn into_variables(self) -> BTreeMap<String, Value> {
         self.variables
     }
 
-    async fn journey(&mut self, scripts: &Scripts, name: &str) -> Result<(), String> {
+    pub fn begin(&mut self, journey: &str) {
         self.player.begin_journey();
-        (self.journey, self.stored) = (name.into(), Facts::new());
+        (self.journey, self.stored) = (journey.into(), Facts::new());
+    }
+
+    /// Plays journeys, and returns why some of them could not go on.
+    pub async fn journeys(&mut self, scripts: &Scripts, names: &[&str]) -> Vec<String> {
+        let mut failures = Vec::new();
+        for name in names {
+            failures.extend(self.journey(scripts, name).await.err());
+        }
+        failures
+    }
+
+    pub async fn journey(&mut self, scripts: &Scripts, name: &str) -> Result<(), String> {
+        self.begin(name);
         for line in scripts.lines(name) {
             self.take(line).await.map_err(|problem| format!("[{name}] {line}\n  {problem}"))?;
         }
         Ok(())
     }
 
-    async fn take(&mut self, text: &str) -> Result<(), String> {
+    pub async fn take(&mut self, text: &str) -> Result<(), String> {
         let text = self.expand(text)?;
         if let Some((name, value)) = text.strip_prefix("let ").and_then(|rest| rest.split_once(" = ")) {
             self.variables.insert(name.into(), value.into());
@@ -118,6 +116,11 @@ impl<'a> Recorder<'a> {
             "call" => self.call(&line)?,
             "repeat" => self.steps.last().ok_or("there is nothing to repeat")?.sent.clone(),
             "look" => return self.look(&line).await,
+            "see" => {
+                let is_shown =
+                    Response::Page(self.page(&line.role).await?.into()).text().contains(&line.argument);
+                return is_shown.then_some(()).ok_or_else(|| "the page lacks this text".to_owned());
+            }
             "pick" => return self.pick(&line),
             "sign" => return self.sign(&line).await,
             other => return Err(format!("there is no verb {other}")),
@@ -163,7 +166,7 @@ impl<'a> Recorder<'a> {
     }
 
     /// Returns the page that a role sees, after any redirects.
-    async fn page(&mut self, role: &str) -> Result<Page, String> {
+    pub async fn page(&mut self, role: &str) -> Result<Page, String> {
         loop {
             let target = match self.tabs.get(role).ok_or("no page is open")? {
                 Shown::Page(page) => return Ok(Page::clone(page)),
@@ -172,6 +175,14 @@ impl<'a> Recorder<'a> {
             self.tabs.remove(role);
             self.send(page_request(role, Request::get(&target))).await;
         }
+    }
+
+    /// Makes a role's browser load its page again.
+    pub async fn reload(&mut self, role: &str) -> Result<(), String> {
+        let url = self.page(role).await?.url;
+        let target = &url[url::Position::BeforePath..url::Position::AfterQuery];
+        self.tabs.insert(role.into(), Shown::Redirect(target.into()));
+        Ok(())
     }
 
     /// Adds to the last step whether its response has a text.

@@ -6,8 +6,8 @@
 use super::{
     REPLAYED_AT, Record, Sent, Step,
     corrections::Corrections,
-    facts::{self, Facts},
-    player::Player,
+    facts::{self, Facts, Seen},
+    player::{Player, Response},
     signer, start,
 };
 use okno_client::v1;
@@ -93,7 +93,8 @@ pub async fn pass(name: &str, pass: &str, settings: &str, output: &Path) -> Resu
             queue::wait_level(&cluster).await;
         }
         let steps = super::read_steps(name);
-        found = play(Player::new(&cluster, name).await, &steps).await;
+        found = play(Player::new(&cluster, name).await, &steps, async |player, sent| player.send(sent).await)
+            .await;
         println!("{name}, {pass}: {} steps, {} facts differ", steps.len(), found.len());
     }
     assert!(cluster.terminate(1).await.success());
@@ -111,14 +112,19 @@ fn unpacked(name: &str) -> Cluster {
     cluster
 }
 
-async fn play(mut player: Player<'_>, steps: &[Step]) -> Vec<Difference> {
+/// Plays recorded steps through `send`, and returns how their outcomes differ.
+pub(super) async fn play<'a>(
+    mut player: Player<'a>,
+    steps: &[Step],
+    mut send: impl AsyncFnMut(&mut Player<'a>, &Sent) -> (Response, Seen),
+) -> Vec<Difference> {
     let (mut found, mut line) = (Vec::new(), 0);
     for journey in steps.chunk_by(|one, next| one.journey == next.journey) {
         player.begin_journey();
         let (mut stored, mut replacements, mut reported) = (Facts::new(), Facts::new(), BTreeSet::new());
         for step in journey {
             line += 1;
-            let (response, mut seen) = player.send(&with_replacements(&step.sent, &replacements)).await;
+            let (response, mut seen) = send(&mut player, &with_replacements(&step.sent, &replacements)).await;
             if let Some(pattern) = &step.pick {
                 seen.pick(pattern);
             }

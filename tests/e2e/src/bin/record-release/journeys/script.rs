@@ -48,7 +48,15 @@ impl Scripts {
         for file in files(&data().join("journeys"), "journeys") {
             // An indented line continues the previous one.
             let text = read(&file).replace("\n    ", " ");
-            for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
+            let mut lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).peekable();
+            // A first line that has only a level applies to the whole file.
+            if lines
+                .next_if(|line| line.ends_with(':'))
+                .is_some_and(|line| at_level(&format!("{line} "), level).is_none())
+            {
+                continue;
+            }
+            for line in lines {
                 if let Some(name) = line.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
                     assert!(
                         sections.iter().all(|(other, _)| other != name),
