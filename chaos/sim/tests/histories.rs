@@ -69,6 +69,7 @@ fn each_invariant_catches_its_planted_fault_and_the_failure_shrinks() {
         (Fault::DeliverTwice, Invariant::Twin),
         (Fault::TrustStaleActs, Invariant::Offline),
         (Fault::IgnoreSuspension, Invariant::NoDeadEnd),
+        (Fault::KeepUnconfirmed, Invariant::Ends),
         (Fault::Overbook, Invariant::Slots),
         (Fault::PanicOnUnblock, Invariant::Sound),
         (Fault::RefundTwice, Invariant::Money),

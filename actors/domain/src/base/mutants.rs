@@ -64,6 +64,8 @@ pub enum Fault {
     CountAnnulled,
     /// A draft takes its shares before the annulled case has given them (`case::ledger::plans`).
     TakeBeforeGiving,
+    /// An order that its portal never confirms stays ready for issue (`case::paper::delivery`).
+    KeepUnconfirmed,
 }
 
 #[cfg(feature = "mutants")]

@@ -95,7 +95,7 @@ fn ready_order(is_on_paper: bool) -> (World, String) {
 
 #[test]
 fn an_order_without_papers_ends_by_itself() {
-    for (is_on_paper, expected) in [(false, State::Archived), (true, State::ReadyForIssue)] {
+    for (is_on_paper, expected) in [(false, State::Unclaimed), (true, State::ReadyForIssue)] {
         let (mut world, id) = ready_order(is_on_paper);
         world.advance_to(world.now_ms + DAY_MS);
         assert_eq!(case(&world, &id).state(), State::ReadyForIssue);

@@ -14,6 +14,8 @@ use std::collections::BTreeMap;
 
 /// The number of cases with one payment that are read.
 const SAME_PAYMENT_MAX: usize = 2 * BATCH_MAX;
+/// The number of such pages that are searched for them. Receipts with one number and different dates share an index key.
+const SAME_NUMBER_PAGES_MAX: usize = 50;
 
 impl Snapshot {
     /// Returns the wanted ones of the cases that may have this case's batch key, by their numbers. Those from below feature level 11
@@ -60,10 +62,23 @@ impl Cases for Snapshot {
 
     fn claimants(&self, case: &Case) -> Result<Claimants, StorageError> {
         let (mut found, mut is_cut) = (BTreeMap::new(), false);
-        for key in case.payments().iter().flat_map(Payment::keys) {
-            let page = self.list_cases(&CaseFilter::Applicant(key), None, SAME_PAYMENT_MAX)?;
-            is_cut |= page.next.is_some();
-            found.extend(page.cases.into_iter().map(|read| (read.value.id().to_owned(), read.value)));
+        let own = case.payments();
+        let is_claimant =
+            |other: &Case| other.payments().iter().any(|theirs| own.iter().any(|one| one.is_same(theirs)));
+        for key in own.iter().flat_map(Payment::keys) {
+            let (mut after, mut count) = (None, 0);
+            for _ in 0..SAME_NUMBER_PAGES_MAX {
+                let page = self.list_cases(&CaseFilter::Applicant(key), after.as_ref(), SAME_PAYMENT_MAX)?;
+                for other in page.cases.into_iter().map(|read| read.value).filter(is_claimant) {
+                    count += 1;
+                    found.insert(other.id().to_owned(), other);
+                }
+                after = page.next;
+                if after.is_none() || count >= SAME_PAYMENT_MAX {
+                    break;
+                }
+            }
+            is_cut |= after.is_some();
         }
         Ok(Claimants { cases: found.into_values().collect(), is_cut })
     }

@@ -28,6 +28,7 @@ pub fn records() -> Vec<Record> {
             standing,
             claimed_ms: 7,
             payer: 2,
+            yielded: 300,
             reporter: Some(Principal { kind: "portal".into(), id: "site".into() }),
         });
     let decided = Decided { step: 3, documents: vec![2, 4] };
@@ -37,12 +38,18 @@ pub fn records() -> Vec<Record> {
         Entry::AnswersOutdated(9),
         Entry::Decided(decided.clone()),
         Entry::Waived { kind: "inn.by-document".into(), reason: "Нет соглашения".into() },
+        Entry::RequestsOutdated(2),
     ];
     let ledger = Ledger {
         claims: claims.to_vec(),
         outdated_answers: 9,
         decided: Some(decided),
         waived: vec!["inn.by-document".into()],
+        outdated_requests: 2,
+        money: okno_domain::case::ledger::money::Money {
+            is_taken_from_other_payer: true,
+            ..Default::default()
+        },
         ..Ledger::default()
     };
     let keys = std::collections::BTreeSet::from([std::array::from_fn(|_| 7)]);

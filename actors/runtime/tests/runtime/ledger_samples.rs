@@ -21,6 +21,7 @@ use okno_storage::commit::Record;
 pub fn records() -> Vec<Record> {
     let payments = vec![Payment { reference: "17".into(), share: 300, total: 500, checked: true }];
     let money = Money {
+        is_taken_from_other_payer: false,
         payments: payments.clone(),
         assessed: Some(("@value=9".into(), 7)),
         cancelled: [2].into(),

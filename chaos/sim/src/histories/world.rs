@@ -198,6 +198,7 @@ impl World {
             }
             self.outcome.pairs.extend(Feature::pairs(&Vec::from_iter(tracked.features.iter().copied())));
         }
+        self.check_endings();
         self.outcome
     }
 

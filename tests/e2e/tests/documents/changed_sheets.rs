@@ -78,4 +78,6 @@ async fn a_sheet_is_made_anew_when_it_would_read_differently() {
         .unwrap();
     assert_eq!(listed(&ids[0]).await, [true, false, false]);
     assert_eq!(listed(&ids[1]).await, [false, true, true]);
+    officer.add(&ids[2], "0000 000777").await.unwrap();
+    assert_eq!(listed(&ids[1]).await, [false, true, false], "the third case has another document");
 }

@@ -45,6 +45,17 @@ async fn a_draft_asks_for_the_fee_that_it_will_owe(cluster: &Cluster) {
     assert_eq!(officer.case(&paid).await.unwrap().obligations.unwrap().unpaid_kopecks, 100_000);
 }
 
+async fn a_draft_is_offered_the_steps_of_the_route_that_it_will_take(cluster: &Cluster) {
+    let (admin, officer) = (cluster.admin(), cluster.officer());
+    publish(&admin, "test.rerouted", 0, |_| ()).await;
+    let id = draft(&officer, "test.rerouted").await;
+    let on_the_spot = sale::plain(&admin, "test.rerouted", v1::Route::OnTheSpot).await;
+    sale::publish(&admin, on_the_spot, String::new()).await;
+    let (old, new) = (officer.case(&id).await.unwrap(), draft(&officer, "test.rerouted").await);
+    assert_eq!(old.route(), v1::Route::OnTheSpot);
+    assert_eq!(old.next_steps, officer.case(&new).await.unwrap().next_steps);
+}
+
 async fn a_fee_that_is_abolished_is_refunded(cluster: &Cluster) {
     let (admin, officer) = (cluster.admin(), cluster.officer());
     publish(&admin, "test.free", 400_000, |_| ()).await;
@@ -102,6 +113,7 @@ async fn every_reader_of_a_case_uses_the_same_edition() {
     let cluster = Cluster::start(1).await;
     queue::wait_level(&cluster).await;
     a_draft_asks_for_the_fee_that_it_will_owe(&cluster).await;
+    a_draft_is_offered_the_steps_of_the_route_that_it_will_take(&cluster).await;
     a_fee_that_is_abolished_is_refunded(&cluster).await;
     a_repeated_order_finds_its_case(&cluster).await;
     an_import_takes_no_later_edition(&cluster).await;

@@ -1,5 +1,6 @@
 //! What leaves with a decision, how a case ends without a clerk, and what an ended case leaves behind.
 
+use super::entrances::{batch, papers_and_notices, withdraw};
 use crate::{
     api::outside::grant,
     documents::registers::{oknoctl, why},
@@ -83,6 +84,45 @@ async fn a_refusal_leaves_without_the_other_sides_result(cluster: &Cluster) {
     assert_eq!(fetched(cluster, &id).await, ["granted.xml"]);
 }
 
+async fn a_portal_cannot_deliver_a_paper_result(cluster: &Cluster) {
+    let (officer, id) = (cluster.officer(), ordered(cluster, 2).await);
+    officer.step(&id, Step::ReceiveResult(Default::default())).await.unwrap();
+    attach(&officer, &id, "scanned").await;
+    officer.step(&id, Step::MakeReady(Default::default())).await.unwrap();
+    let confirm = v1::ConfirmDeliveryRequest { case_id: id.clone(), ..Default::default() };
+    assert_eq!(why(cluster.desk("portal", "region").call(confirm).await), "RESULT_NOT_ELECTRONIC");
+}
+
+async fn a_delivery_leaves_a_shared_original_to_the_rest_of_its_batch(cluster: &Cluster) {
+    let (officer, portal) = (cluster.officer(), cluster.desk("portal", "region"));
+    let [first, second] = batch(cluster, &portal, 3).await;
+    officer.step(&first, Step::SendToAuthority(Default::default())).await.unwrap();
+    attach(&officer, &first, "refused").await;
+    let refusal = v1::ReceiveRefusalStep { reason: "Нет права".into(), ..Default::default() };
+    officer.step(&first, Step::ReceiveRefusal(refusal)).await.unwrap();
+    officer.step(&first, Step::MakeReady(Default::default())).await.unwrap();
+    portal.call(v1::ConfirmDeliveryRequest { case_id: first.clone(), ..Default::default() }).await.unwrap();
+    assert!(
+        !papers_and_notices(&officer, &first).await.1,
+        "an original that is still needed is listed for return"
+    );
+    assert_eq!(papers_and_notices(&officer, &second).await.0, v1::PaperHolder::Centre);
+}
+
+async fn a_successor_lists_the_originals_that_a_closed_office_owes(cluster: &Cluster) {
+    let (admin, officer) = (cluster.admin(), cluster.officer());
+    let person = with_new_office(cluster, "closing").await;
+    let id = officer.call(desk::open("closing", 4)).await.unwrap().case_id;
+    let (kind, form) = ("title".into(), v1::DocumentForm::Original.into());
+    officer.call(v1::AddDocumentRequest { kind, form, ..desk::document(&id, "77 АА 1") }).await.unwrap();
+    officer.step(&id, Step::Accept(Default::default())).await.unwrap();
+    officer.step(&id, withdraw()).await.unwrap();
+    admin.call(v1::PutPersonRequest { meta: None, person: Some(person) }).await.unwrap();
+    oknoctl(cluster, "--yes directory office remove closing --successor", &[QUIET_OFFICE]).unwrap();
+    let list = v1::ListPaperWorkRequest { office: QUIET_OFFICE.into(), ..Default::default() };
+    assert!(officer.call(list).await.unwrap().cases.iter().any(|one| one.case_id == id));
+}
+
 async fn a_kept_complaint_is_found_by_its_persons_number(cluster: &Cluster) {
     let (officer, admin) = (cluster.officer(), cluster.admin());
     let name =
@@ -154,12 +194,13 @@ async fn an_annulled_case_loses_its_rating(cluster: &Cluster) {
     .await;
 }
 
-async fn an_office_with_a_complaint_needs_a_successor(cluster: &Cluster) {
+/// Opens an office, and moves the officer there. Returns the officer as they were.
+async fn with_new_office(cluster: &Cluster, code: &str) -> v1::OfficePerson {
     let admin = cluster.admin();
     let request = v1::GetOfficeRequest { code: QUIET_OFFICE.into(), ..Default::default() };
     let office = v1::Office {
-        code: "old".into(),
-        name: "Старый офис".into(),
+        code: code.into(),
+        name: format!("Офис {code}"),
         kiosks: Vec::new(),
         boards: None,
         ..admin.call(request).await.unwrap().office.unwrap()
@@ -167,8 +208,13 @@ async fn an_office_with_a_complaint_needs_a_successor(cluster: &Cluster) {
     admin.call(v1::PutOfficeRequest { meta: None, office: Some(office) }).await.unwrap();
     let request = v1::GetPersonRequest { person_id: people::OFFICER.into(), ..Default::default() };
     let person = admin.call(request).await.unwrap().person.unwrap();
-    let moved = v1::OfficePerson { offices: vec!["old".into()], ..person.clone() };
+    let moved = v1::OfficePerson { offices: vec![code.into()], ..person.clone() };
     admin.call(v1::PutPersonRequest { meta: None, person: Some(moved) }).await.unwrap();
+    person
+}
+
+async fn an_office_with_a_complaint_needs_a_successor(cluster: &Cluster) {
+    let (admin, person) = (cluster.admin(), with_new_office(cluster, "old").await);
     let complaint = v1::RecordComplaintRequest {
         office: "old".into(),
         complainant: "Примеров".into(),
@@ -189,6 +235,9 @@ async fn an_ended_case_leaves_the_right_things_behind() {
     let actions = "read-cases add-documents enter-result enter-refusal";
     grant(&cluster, ("connector", "authority"), Some(people::SERVICE), actions).await;
     a_refusal_leaves_without_the_other_sides_result(&cluster).await;
+    a_portal_cannot_deliver_a_paper_result(&cluster).await;
+    a_delivery_leaves_a_shared_original_to_the_rest_of_its_batch(&cluster).await;
+    a_successor_lists_the_originals_that_a_closed_office_owes(&cluster).await;
     a_kept_complaint_is_found_by_its_persons_number(&cluster).await;
     an_annulled_case_loses_its_rating(&cluster).await;
     an_office_with_a_complaint_needs_a_successor(&cluster).await;

@@ -9,13 +9,13 @@ use okno_e2e::{
     queue, receipts,
 };
 
-const FEE: u64 = 400_000;
+pub(super) const FEE: u64 = 400_000;
 
-fn head(cluster: &Cluster) -> Desk {
+pub(super) fn head(cluster: &Cluster) -> Desk {
     cluster.desk_with(&okno_e2e::channel::issue(cluster, "operator", people::HEAD))
 }
 
-fn withdraw() -> Step {
+pub(super) fn withdraw() -> Step {
     Step::Withdraw(v1::WithdrawStep { reason: "Передумал".into() })
 }
 
@@ -27,7 +27,7 @@ fn take_step(case: &str, step: Step, with: &[String]) -> v1::TakeStepRequest {
     }
 }
 
-fn record(case: &str, reference: &str) -> v1::RecordFeeRequest {
+pub(super) fn record(case: &str, reference: &str) -> v1::RecordFeeRequest {
     v1::RecordFeeRequest {
         case_id: case.into(),
         reference: reference.into(),
@@ -36,13 +36,13 @@ fn record(case: &str, reference: &str) -> v1::RecordFeeRequest {
     }
 }
 
-fn put(case: &str, reference: &str, paid_kopecks: u64) -> v1::PutPaymentRequest {
+pub(super) fn put(case: &str, reference: &str, paid_kopecks: u64) -> v1::PutPaymentRequest {
     let payment = Some(v1::CasePayment { reference: reference.into(), paid_kopecks, ..Default::default() });
     v1::PutPaymentRequest { case_id: case.into(), payment, ..Default::default() }
 }
 
 /// Accepts two cases that share a passport, and whose notices are the first one's.
-async fn batch(cluster: &Cluster, opener: &Desk, visitor: u32) -> [String; 2] {
+pub(super) async fn batch(cluster: &Cluster, opener: &Desk, visitor: u32) -> [String; 2] {
     let (officer, mut ids) = (cluster.officer(), Vec::new());
     for _ in 0..2 {
         let application = Some(desk::open(QUIET_OFFICE, visitor));
@@ -63,7 +63,7 @@ async fn batch(cluster: &Cluster, opener: &Desk, visitor: u32) -> [String; 2] {
 }
 
 /// Returns who holds a case's original, whether it is listed for return, and where the notices go.
-async fn papers_and_notices(officer: &Desk, id: &str) -> (PaperHolder, bool, String) {
+pub(super) async fn papers_and_notices(officer: &Desk, id: &str) -> (PaperHolder, bool, String) {
     let paper = officer.case(id).await.unwrap().obligations.unwrap().papers.remove(0);
     let listed = officer
         .call(v1::ListPaperWorkRequest { office: QUIET_OFFICE.into(), ..Default::default() })
@@ -119,13 +119,13 @@ async fn a_case_that_leaves_its_batch_passes_on_its_original_and_notices(cluster
 }
 
 /// Returns the status of a case's fee, and whether the case is on the list of disputes.
-async fn standing(officer: &Desk, id: &str) -> (FeeStatus, bool) {
+pub(super) async fn standing(officer: &Desk, id: &str) -> (FeeStatus, bool) {
     let list = v1::ListPaperWorkRequest { office: QUIET_OFFICE.into(), disputed: true, ..Default::default() };
     let is_listed = officer.call(list).await.unwrap().cases.iter().any(|one| one.case_id == id);
     (officer.case(id).await.unwrap().fee.unwrap().status(), is_listed)
 }
 
-async fn refund(officer: &Desk, id: &str) -> Result<String, okno_client::CallError> {
+pub(super) async fn refund(officer: &Desk, id: &str) -> Result<String, okno_client::CallError> {
     let print = v1::PrintCaseFormRequest { case_id: id.into(), form: "refund".into(), ..Default::default() };
     Ok(officer.call(print).await?.sheet.replace('\u{a0}', " "))
 }
@@ -304,6 +304,20 @@ async fn a_reused_id_changes_nothing_and_a_retry_gets_the_first_reply(cluster: &
     assert!(refund(&officer, &old).await.unwrap().contains("4 000,00"), "the draft has given the money back");
 }
 
+/// Returns what a visitor gets who asks for their data.
+pub(super) async fn export(cluster: &Cluster, visitor: u32) -> String {
+    let (admin, person) = (cluster.admin(), people::snils(visitor));
+    let records = admin.call(v1::FindPersonRecordsRequest { read: None, person }).await.unwrap().records;
+    let request = v1::RegisterPrivacyRequestRequest {
+        kind: "access".into(),
+        reference: "1".into(),
+        records,
+        ..Default::default()
+    };
+    let request = admin.call(request).await.unwrap().request.unwrap().id;
+    admin.call(v1::GetPersonExportRequest { read: None, request }).await.unwrap().json
+}
+
 async fn a_payment_is_exported_only_to_its_payer(cluster: &Cluster) {
     let officer = cluster.officer();
     let id = accepted(&officer, 33).await;
@@ -315,16 +329,7 @@ async fn a_payment_is_exported_only_to_its_payer(cluster: &Cluster) {
     )
     .unwrap();
     for (visitor, is_payer) in [(33, true), (34, false)] {
-        let (admin, person) = (cluster.admin(), people::snils(visitor));
-        let records = admin.call(v1::FindPersonRecordsRequest { read: None, person }).await.unwrap().records;
-        let request = v1::RegisterPrivacyRequestRequest {
-            kind: "access".into(),
-            reference: "1".into(),
-            records,
-            ..Default::default()
-        };
-        let request = admin.call(request).await.unwrap().request.unwrap().id;
-        let export = admin.call(v1::GetPersonExportRequest { read: None, request }).await.unwrap().json;
+        let export = export(cluster, visitor).await;
         assert_eq!([export.contains("paid-by-33"), export.contains("4000,00")], [is_payer; 2], "{export}");
     }
 }

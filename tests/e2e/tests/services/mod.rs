@@ -2,6 +2,7 @@
 
 mod applications;
 mod calendars;
+mod claims;
 mod combinations;
 mod editions;
 mod endings;

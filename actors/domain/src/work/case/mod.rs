@@ -332,7 +332,10 @@ impl Entity for Case {
     }
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
-        self.expect_unblocked_for(command)?;
+        // A block does not keep a case's papers, money and notices from following the end of another case.
+        if context.origin.principal.kind != "node" || !command.is_follow_up() {
+            self.expect_unblocked_for(command)?;
+        }
         let decision = self.settle(Some(command), self.decide_command(command, context)?, context)?;
         self.expect_judged(&decision, context)?;
         self.check_size(&decision.events, context)?;
@@ -465,7 +468,12 @@ impl Entity for Case {
                 level::CLAIMS
             }
             Event::Ledger(entry)
-                if matches!(**entry, ledger::Entry::Decided(_) | ledger::Entry::Waived { .. }) =>
+                if matches!(
+                    **entry,
+                    ledger::Entry::Decided(_)
+                        | ledger::Entry::Waived { .. }
+                        | ledger::Entry::RequestsOutdated(_)
+                ) =>
             {
                 level::DELIVERIES
             }

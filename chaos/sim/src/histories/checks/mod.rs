@@ -2,6 +2,7 @@
 //! product's own rules what is right.
 
 mod cases;
+mod endings;
 mod ledgers;
 mod offers;
 mod privacy;
@@ -35,6 +36,8 @@ pub enum Invariant {
     Offline,
     /// Staff can end every case, and none is due before its predecessor.
     NoDeadEnd,
+    /// Every case ends by its route's own people and by passing days, and its retention term then runs.
+    Ends,
     /// A slot has no more visitors than the office has windows.
     Slots,
     /// No entity panics, and messages, timers and syncs come to an end.

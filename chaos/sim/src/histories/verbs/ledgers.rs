@@ -4,6 +4,7 @@ use super::cases::{document, start};
 use crate::clients::fixtures::SUSPENSION;
 use crate::histories::{
     checks::Invariant::{Custody, Money, Offered, Plans},
+    cluster::IN_MEMORY,
     region::{Resident, working},
     services::FEE,
     world::World,
@@ -187,7 +188,11 @@ fn put_payment(w: &mut World) -> Option<()> {
 /// Prints the application for what the case shows as refundable, or cancels one.
 fn refund(w: &mut World) -> Option<()> {
     let case = current(w).filter(|case| !case.is_blocked())?;
-    let kopecks = w.as_judged(&case).balance(w.cluster.world().at(w.cluster.now_ms)).refundable;
+    // The page reads the index of payments, which lacks a case from below feature level 10 until its upgrade.
+    let (world, claimants) =
+        (w.cluster.world(), w.cluster.snapshot_at(w.offline).claimants(&case).expect(IN_MEMORY));
+    let shown = Case::clone(&case).as_judged(&claimants, world.at(w.cluster.now_ms));
+    let kopecks = shown.balance(world.at(w.cluster.now_ms)).refundable;
     if kopecks == 0 {
         let print = *w.tracked().refunds.keys().next()?;
         w.give(Command::CancelRefund { print }.into())?;
@@ -204,6 +209,11 @@ fn refund(w: &mut World) -> Option<()> {
     };
     let command = case::Command::RecordPrint { sheet: Box::new(sheet), once: false };
     let is_printed = w.give(command.clone()).is_some();
+    // Below feature level 12, the clerk is told to remove a payment that another case has.
+    if w.cluster.level() < level::CLAIMS && shown.has_claim(Standing::Disputed) {
+        w.expect(!is_printed, Money, "a refund passes beside a reused payment", &kopecks);
+        return None;
+    }
     w.expect(is_printed, Offered, "an offered refund is refused", &kopecks);
     w.tracked().refunds.insert(case.prints().last().map_or(1, |last| last.number + 1), kopecks);
     let is_repeated = w.give(command).is_some();
@@ -218,13 +228,14 @@ fn move_case(w: &mut World) -> Option<()> {
         w.cases.iter().position(|tracked| tracked.id.is_empty())?,
     );
     w.run_plan(|_| Ok(vec![(case.id().to_owned(), Action::Annul.because("ошибка"))]))?;
-    let opening =
-        Arc::new(Opening::new(&case.head().office, &case.head().service, case.applicants().cloned()));
+    // The clerk may type the annulled case's payment into the draft before the move. She names its parties in another order.
+    let fee = w.maybe(|_| case.head().fee.as_deref().cloned().filter(|_| case.payments().len() == 1));
+    let mut applicants = Vec::from_iter(case.applicants().cloned());
+    applicants.rotate_left(1);
     let submission = Submission {
-        opening,
+        opening: Arc::new(Opening::new(&case.head().office, &case.head().service, applicants)),
         documents: vec![document("passport", "")],
-        // The clerk may type the annulled case's payment into the draft before the move.
-        fee: w.maybe(|_| case.head().fee.as_deref().cloned().filter(|_| case.payments().len() == 1)),
+        fee,
         case_bytes_max: u64::MAX,
         is_final: false,
         key: String::new(),

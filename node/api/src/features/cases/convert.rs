@@ -197,7 +197,7 @@ pub fn case(case: &Case, catalogue: Dated<'_>, language: Language) -> v1::Case {
         warnings: root.warnings.clone(),
         number: number(case),
         receipt_code: case.head().public_number().map(|_| case.receipt_code()).unwrap_or_default(),
-        route: case.edition().map_or(0, |edition| to_wire(&edition.route)),
+        route: case.edition().map_or(0, |_| to_wire(&case.route_ahead(catalogue))),
         edition: case.edition().map_or(0, |edition| edition.number),
         has_answers: case.answers().is_some(),
         fee: case.fee(catalogue).map(|own| fee::fee(own, case.paid_kopecks())),
@@ -230,7 +230,9 @@ pub fn case(case: &Case, catalogue: Dated<'_>, language: Language) -> v1::Case {
         consent_withdrawn: case.restrictions().last_withdrawal_ms().is_some(),
         annulled: case.is_annulled(),
         parties: Vec::new(),
-        next_steps: case.next_steps().into_iter().map(|step| step.name().to_owned()).collect(),
+        next_steps: Vec::from_iter(
+            case.steps_on(case.route_ahead(catalogue)).into_iter().map(|step| step.name().to_owned()),
+        ),
     }
 }
 

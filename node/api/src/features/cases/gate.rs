@@ -213,7 +213,7 @@ impl Backend {
             catalogue: &world.catalogue,
             directory: &world.directory,
             level: self.platform.level(),
-            fence: Fence::default(),
+            fence: Fence { generation: self.platform.generation(), term: 0 },
         };
         let serves = |channel: &str| self.query.channel_names(channel, &origin.principal.id);
         // A rule that panics here would panic in the entity, and the caller gets the same answer.
@@ -253,7 +253,7 @@ impl Backend {
         deadline: Instant,
     ) -> Result<()> {
         if matches!(command, Command::Erase(_)) {
-            return self.prepare_erasure(id, deadline).await;
+            self.prepare_erasure(id, deadline).await?;
         }
         if !command.is_rehearsed() {
             return Ok(());

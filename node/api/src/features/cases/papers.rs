@@ -130,6 +130,15 @@ pub(crate) fn describe(entry: &Entry, language: Language) -> EventText {
                 [],
             );
         }
+        Entry::RequestsOutdated(_) => {
+            return event_text(
+                "requests_outdated",
+                language,
+                "Данные участника изменились: прежние письма не заменяют обязательных запросов".into(),
+                "a party has changed, so earlier letters no longer replace required requests".into(),
+                [],
+            );
+        }
         Entry::AnswersOutdated(_) => {
             return event_text(
                 "answers_outdated",
@@ -219,23 +228,29 @@ pub(super) async fn list(
         (false, true) => List::ToSend,
         (false, false) => List::ToReturn,
     };
-    let key = list.key(&office);
-    let page = call.page(0, PAGE, &key, &message.page_token)?;
-    let after = page.after.as_deref().map(super::cursor_from).transpose()?;
-    let (found, world) = (
-        call.blocking_read(|| call.query.list_cases(&CaseFilter::Applicant(key), after.as_ref(), page.size))?,
-        call.query.world(),
-    );
-    let cases = found.cases.iter().map(|read| v1::CaseSummary {
-        obligations: with_papers(&read.value, call.dated(&world)),
-        ..summary(&read.value)
-    });
-    Ok(v1::ListPaperWorkResponse {
-        meta: call.read_meta_at(found.applied_index),
-        cases: cases.collect(),
-        next_page_token: found
-            .next
-            .map(|next| call.next_page(&key, &super::cursor_bytes(&next)))
-            .unwrap_or_default(),
-    })
+    // An ended case stays on the list of its office after that has closed, so the successor reads those lists too.
+    let world = call.query.world();
+    let closed = world.directory.offices().filter(|one| one.details.successor == office);
+    let keys =
+        Vec::from_iter([&office].into_iter().chain(closed.map(|one| &one.code)).map(|code| list.key(code)));
+    let filter = keys.concat();
+    let page = call.page(0, PAGE, &filter, &message.page_token)?;
+    let mut after = page.after.as_deref().map(super::cursor_from).transpose()?;
+    let first = after.as_ref().and_then(|after| keys.iter().position(|key| after.key.starts_with(key)));
+    let mut response = v1::ListPaperWorkResponse { meta: call.read_meta(), ..Default::default() };
+    for key in &keys[first.unwrap_or(0)..] {
+        let start = after.take();
+        let found = call.blocking_read(|| {
+            call.query.list_cases(&CaseFilter::Applicant(*key), start.as_ref(), page.size)
+        })?;
+        response.cases.extend(found.cases.iter().map(|read| v1::CaseSummary {
+            obligations: with_papers(&read.value, call.dated(&world)),
+            ..summary(&read.value)
+        }));
+        if let Some(next) = found.next {
+            response.next_page_token = call.next_page(&filter, &super::cursor_bytes(&next));
+            break;
+        }
+    }
+    Ok(response)
 }

@@ -139,6 +139,9 @@ pub(crate) async fn print(
     if form == Form::Fee {
         case.expect_payable(catalogue).map_err(Failure::Refused)?;
     }
+    if form == Form::Application {
+        case.expect_current_answers().map_err(Failure::Refused)?;
+    }
     let balance = case.balance(catalogue);
     if form == Form::Refund {
         if let Some(known) = case.refunds().last().filter(|_| balance.refundable == 0) {

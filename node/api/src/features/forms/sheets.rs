@@ -180,8 +180,8 @@ pub fn case(case: &Case, catalogue: Dated<'_>, directory: &Directory) -> data::C
             .period(RecordClass::Case, &head.service)
             .map(|period| period.text(true))
             .unwrap_or_default(),
-        issued_by_authority: case.route() == Route::IssuedByAuthority,
-        on_the_spot: case.route() == Route::OnTheSpot,
+        issued_by_authority: case.route_ahead(catalogue) == Route::IssuedByAuthority,
+        on_the_spot: case.route_ahead(catalogue) == Route::OnTheSpot,
         collect_in: match office(directory, case.issuing_office()) {
             issuer if case.issuing_office() != head.office => joined([issuer.name, issuer.address]),
             _ => String::new(),

@@ -108,7 +108,9 @@ impl Call {
     ) -> Option<E> {
         let until = (Instant::now() + NUMBER_WAIT_MAX + RESPONSE_MARGIN).min(self.context.deadline);
         loop {
-            let read = self.query.snapshot().and_then(|snapshot| snapshot.entity::<E>(id)).ok()?;
+            // A read that fails is logged, and repeated with the next poll.
+            let read = self.query.snapshot().and_then(|snapshot| snapshot.entity::<E>(id));
+            let read = read.map_err(|error| self.storage_failure(error)).unwrap_or_default();
             if let Some(read) = read.filter(|read| has_number(&read.value)) {
                 if let Some(meta) = meta {
                     meta.resume_token = self.tokens.resume(read.head_index.max(meta.applied_index));

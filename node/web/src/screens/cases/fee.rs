@@ -95,7 +95,7 @@ fn dispute(signed: &SignedIn, case: &v1::Case, dispute: &v1::PaymentDispute) -> 
         }
         @if !signed.visit.is_offline() {
             (action_form(&action, l.t("Сверить снова", "Compare again"), "", "second", reference.clone()))
-            @if signed.is(Role::Head) {
+            @if signed.is(Role::Head) && !case.annulled {
                 (action_form(&action, l.t("Это другая квитанция: зачесть", "This is another receipt: count it"), "", "small", html! { (reference) input type="hidden" name="overrule" value="1"; }))
             }
         }

@@ -19,7 +19,7 @@ pub mod papers;
 mod parties;
 mod recipient;
 mod remarks;
-mod results;
+pub mod results;
 mod step_forms;
 mod steps;
 mod summary;

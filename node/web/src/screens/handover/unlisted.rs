@@ -11,6 +11,7 @@ use okno_client::v1::{CaseState, advance_case_request::Step};
 /// The numbers from which [`forms::meta`] derives the request ids of the two steps.
 const DECISION_CALL: u32 = 1;
 const READY_CALL: u32 = 2;
+const NAMING_CALL: u32 = 3;
 
 pub async fn check_off(signed: &SignedIn, id: &str, back: &ReturnForm) -> PageResult<ScanOutcome> {
     let (l, ready) = (signed.l, !back.ready.is_empty());
@@ -37,6 +38,8 @@ async fn take_steps(signed: &SignedIn, mut case: v1::Case, back: &ReturnForm) ->
     let papers = Vec::from_iter(
         papers.filter(|one| one.holder() == v1::PaperHolder::Authority).map(|one| one.document),
     );
+    let is_own_step =
+        case.steps.last().and_then(|step| step.actor.as_ref()).is_some_and(|by| by.id == signed.me.id);
     match case.state() {
         // The papers of a returned or withdrawn case come back without a decision.
         CaseState::Accepted | CaseState::Withdrawn if !papers.is_empty() => {
@@ -50,14 +53,22 @@ async fn take_steps(signed: &SignedIn, mut case: v1::Case, back: &ReturnForm) ->
             signed.call(request).await?;
         }
         CaseState::AtAuthority => {
+            let is_refusal = !reason.is_empty();
             let step = if reason.is_empty() {
                 Step::ReceiveResult(v1::ReceiveResultStep { reference, note: String::new() })
             } else {
                 Step::ReceiveRefusal(v1::ReceiveRefusalStep { reason, reference, grounds: Vec::new() })
             };
             case = advance(signed, &case.case_id, forms::meta(&back.request, DECISION_CALL), step).await?;
+            if is_refusal {
+                cases::results::withhold_all(signed, &case, forms::meta(&back.request, NAMING_CALL)).await?;
+            }
         }
         CaseState::ResultReceived if reason.is_empty() => {}
+        // The clerk repeats a scan that was cut between the refusal and the withholding.
+        CaseState::Refused if !reason.is_empty() && is_own_step => {
+            cases::results::withhold_all(signed, &case, forms::meta(&back.request, NAMING_CALL)).await?;
+        }
         CaseState::Refused => {}
         state => {
             let text = format!(

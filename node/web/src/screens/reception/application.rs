@@ -17,6 +17,9 @@ use okno_application::{Answers, Form, Problem, from_flat, lines, to_flat, valida
 use serde_json::Value;
 use std::collections::BTreeMap;
 
+/// The draft's field that is set while its answers may be about a party that a colleague has replaced.
+pub const UNCONFIRMED: &str = "answers_unconfirmed";
+
 /// Returns the answers that were typed for this service, if any.
 pub fn typed(draft: &Fields, service: &v1::Service) -> Option<Answers> {
     (draft.get("answers_of") == service.code)
@@ -59,7 +62,8 @@ pub fn valid(draft: &Fields, service: &v1::Service, form: &Form) -> Option<Answe
     if !service.has_form {
         return Some(Answers::new());
     }
-    let answers = typed(draft, service).filter(|_| edition(draft) == service.edition)?;
+    let answers =
+        typed(draft, service).filter(|_| edition(draft) == service.edition && !draft.has(UNCONFIRMED))?;
     let checked = validate(form, &corrected(draft, form, answers));
     checked.problems.is_empty().then_some(checked.answers)
 }
@@ -78,6 +82,9 @@ pub async fn changes(reception: &Reception, posted: &Fields) -> PageResult<(Fiel
     let (_, form) = service::with_form(&reception.signed, code, Some(edition(posted))).await?;
     let (answers, pressed) = application::read(&form, posted.iter());
     let mut changes = posted.clone();
+    if reception.fields.has(UNCONFIRMED) {
+        changes.set(UNCONFIRMED, "");
+    }
     // A draft's fields have one line each.
     changes.set(batch::OBJECTS, posted.get(batch::OBJECTS).replace('\n', ";"));
     changes.retain(|name, _| !application::is_control(name));

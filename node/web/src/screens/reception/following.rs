@@ -1,11 +1,16 @@
 //! A reception follows its draft case. Colleagues may correct that case on its own pages, and the next submission must not undo that.
 //!
 //! After each submission, the draft notes a digest of every field as the case has it. Whenever the reception is opened, it takes the
-//! fields that the case has changed since. Without a digest, the case wins. A batch follows its first case.
+//! fields that the case has changed since. Without a digest, the case wins. A batch follows its first case, and
+//! the clerk is told before a submission overwrites what somebody has changed in a further one.
 
 use super::{
-    application, documents, draft::Reception, fee, lookup, opening, parties, people, scans::Scans,
-    service::Chosen, visits,
+    application, documents,
+    draft::{ISSUING_OFFICE, Reception},
+    fee, lookup, opening, parties, people,
+    scans::Scans,
+    service::Chosen,
+    visits,
 };
 use crate::{prelude::*, ui::labels::typed_sum};
 use okno_application::Answers;
@@ -20,6 +25,8 @@ const DOCUMENT: &str = "document.";
 /// The prefixes in a note of a field's digest, and of the checklist row that holds a document.
 const DIGEST: &str = "was.";
 const ROW: &str = "row.";
+/// The prefix in a note of the digests of a further case.
+const FURTHER: &str = "further.";
 /// The fields in which the previous release noted what it had sent.
 pub const EARLIER: [&str; 4] = ["submitted", "fee_sent", "fee_digest", "fee_other"];
 
@@ -75,6 +82,16 @@ impl Note {
         self
     }
 
+    /// Returns the note for the further cases of a batch, as a submission has left them.
+    pub async fn with_further(mut self, reception: &Reception, now: &Snapshot) -> PageResult<Self> {
+        self.0.retain(|name, _| !name.starts_with(FURTHER));
+        for (n, case) in now.cases.iter().enumerate().skip(1) {
+            let shared = shared_digest(reception, case).await?;
+            self.0.put(&format!("{FURTHER}{n}"), &format!("{shared} {}", digest(&case.object)));
+        }
+        Ok(self)
+    }
+
     /// Returns the names of the fields that a case has changed since this note.
     fn changed(&self, stated: &Fields) -> BTreeSet<String> {
         let noted = self.0.within(DIGEST);
@@ -99,9 +116,21 @@ fn party_fields(applicants: &[v1::Applicant]) -> Fields {
     fields
 }
 
+/// Returns the digest of what a reception makes the same in all cases of a batch.
+async fn shared_digest(reception: &Reception, case: &v1::Case) -> PageResult<String> {
+    let documents = Vec::from_iter(case.documents.iter().map(|one| (&one.kind, &one.reference, &one.note)));
+    let mut answers = String::new();
+    if case.has_answers {
+        let request = v1::GetAnswersRequest { case_id: case.case_id.clone(), read: None };
+        answers = reception.signed.call(request).await?.answers_json.replace(&case.object, "");
+    }
+    let issuer = case.location.as_ref().map_or(&case.office, |own| &own.issuing_office);
+    Ok(digest(&format!("{:?} {documents:?} {answers} {issuer}", party_fields(&case.applicants).text())))
+}
+
 /// A reception's cases as they are now.
 pub struct Snapshot {
-    /// The first case, followed by the others if they may have payments.
+    /// The first case, followed by the others of its batch.
     pub cases: Vec<v1::Case>,
     answers: Answers,
     edition: u32,
@@ -124,10 +153,8 @@ impl Snapshot {
                 found.edition,
             );
         }
-        let others =
-            if fee::payments_of(&first).is_empty() { "" } else { reception.fields.get("opened_all") };
         let mut cases = vec![first];
-        for id in others.split_whitespace().skip(1) {
+        for id in reception.fields.get("opened_all").split_whitespace().skip(1) {
             cases.push(visits::case(&reception.signed, id).await?);
         }
         Ok(Self { cases, answers, edition })
@@ -151,6 +178,9 @@ impl Snapshot {
             self.own_documents()
                 .map(|one| (format!("{DOCUMENT}{}", one.number), format!("{:?}", documents::entry(one)))),
         ));
+        let issuer =
+            first.location.as_ref().map(|own| &own.issuing_office).filter(|own| **own != first.office);
+        fields.put(ISSUING_OFFICE, issuer.map_or("", String::as_str));
         fields.put("fee_exemption", first.fee.as_ref().map_or("", |fee| &fee.exemption));
         if let Some(own) = &paid.own {
             fields.put("fee_reference", &own.reference);
@@ -211,6 +241,9 @@ pub async fn follow(reception: &mut Reception) -> PageResult<()> {
         take_answers(&mut draft, answers, &now, &changed, &chosen.service);
         lookup::fill_blanks(&mut draft, &reception.fields, &chosen.service, &chosen.form);
         take_documents(reception, &mut draft, &mut note, &now, &changed, &chosen.service).await?;
+        if now.cases[0].ledger.as_ref().is_some_and(|ledger| ledger.answers_outdated) {
+            draft.put(application::UNCONFIRMED, "1");
+        }
     }
     let names = BTreeSet::from_iter(draft.iter().chain(reception.fields.iter()).map(|(name, _)| name));
     let taken = names.into_iter().filter(|name| draft.get(name) != reception.fields.get(name));
@@ -221,6 +254,38 @@ pub async fn follow(reception: &mut Reception) -> PageResult<()> {
     }
     now.noted(reception, note).iter().for_each(|(name, text)| changes.set(name, text));
     reception.record_fields(changes).await
+}
+
+/// Refuses a submission once if it would overwrite what somebody has changed in a further case of the batch.
+pub async fn expect_further_unchanged(reception: &mut Reception) -> PageResult<()> {
+    let mut note = Note::of(&reception.fields);
+    if !reception.fields.has("opened") || note.0.within(FURTHER).iter().next().is_none() {
+        return Ok(());
+    }
+    let (now, mut numbers) = (Snapshot::read(reception).await?, Vec::new());
+    for (n, case) in now.cases.iter().enumerate().skip(1).filter(|(_, case)| case.state() == CaseState::Draft)
+    {
+        let (name, shared) = (format!("{FURTHER}{n}"), shared_digest(reception, case).await?);
+        let Some((noted, object)) = note.0.get(&name).split_once(' ') else { continue };
+        // An interrupted submission, or a correction of the whole batch, leaves the case like the first.
+        if object != digest(&case.object)
+            || shared != noted && shared != shared_digest(reception, &now.cases[0]).await?
+        {
+            numbers.push(crate::ui::labels::number(&case.number));
+            note.0.put(&name, "");
+        }
+    }
+    if numbers.is_empty() {
+        return Ok(());
+    }
+    reception.record([(NOTE, String::from_utf8_lossy(&note.0.compact()).into_owned())]).await?;
+    let (l, numbers) = (reception.l, numbers.join(", "));
+    let advice = l.t(
+        "Посмотрите, что изменилось, и внесите то же в этот приём: при повторе он заменит эти изменения своими данными.",
+        "See what has changed, and enter the same in this reception: a repeat replaces those changes by its own data.",
+    );
+    let changed = l.t("Коллега изменил дела этого приёма", "A colleague has changed cases of this reception");
+    Err(PageError::new(l, format!("{changed}: {numbers}. {advice}")))
 }
 
 /// Returns true if the clerk has typed somebody else over the party that the field `name` belongs to.
@@ -263,6 +328,7 @@ fn take_fields(
         let is_same = match name.as_str() {
             "fee_reference" | "fee_paid" | "fee_checked" if has_other_payment => true,
             "fee_reference" => fee::is_same(draft.get(name), stated.get(name)),
+            ISSUING_OFFICE => draft.get(name) == stated.get(name),
             "parties" | "fee_exemption" | "fee_paid" | "fee_checked" => normal.get(name) == stated.get(name),
             _ => {
                 normal.get(name) == stated.get(name) || is_replaced(name, &reception.fields, stated, changed)

@@ -126,6 +126,7 @@ pub async fn store(
     contents: &Contents,
 ) -> PageResult<Vec<v1::SubmitApplicationResponse>> {
     super::moving::check_source(reception).await?;
+    following::expect_further_unchanged(reception).await?;
     if !reception.fields.has("key") && (!reception.fields.has("opened") || contents.answers.len() > 1) {
         reception.record([("key", forms::new_id())]).await?;
     }
@@ -164,7 +165,10 @@ pub async fn store(
     // The note is taken from the cases that these fields name.
     reception.fields.merge(marks.clone());
     let now = Snapshot::read(reception).await?;
-    let note = Note::of(&reception.fields).with_rows(&stored[0].document_numbers, &contents.rows);
+    let note = Note::of(&reception.fields)
+        .with_rows(&stored[0].document_numbers, &contents.rows)
+        .with_further(reception, &now)
+        .await?;
     now.noted(reception, note.clone()).iter().for_each(|(name, text)| marks.set(name, text));
     reception.record_fields(marks).await?;
     if reception.has_ledgers() && stored.iter().all(|one| one.state() == CaseState::Draft) {

@@ -37,6 +37,29 @@ documents = [{ code = "passport", name = { ru = "Паспорт" }, need = "requ
 documents_source = { checked = 2026-12-01, verified = false }
 "#;
 
+/// A service that requires a request which its authority's agreement forbids.
+const FORBIDDEN_REQUEST: &str = r#"
+format = 1
+[[authority]]
+code = "test"
+name = { ru = "Учебное ведомство" }
+short = { ru = "Учебное" }
+agreement = { number = "1", kinds = ["egrn.extract"] }
+
+[[service]]
+code = "test.checked"
+name = { ru = "Учебная проверка" }
+authority = "test"
+group = "М"
+receivers = ["person"]
+execution = { days = 5, kind = "working" }
+source = { checked = 2026-12-01, verified = false }
+delivery = { days = 0, kind = "working", source = { checked = 2026-12-01, verified = false } }
+documents = [{ code = "passport", name = { ru = "Паспорт" }, need = "when_applies", form = "original", returned = true }]
+documents_source = { checked = 2026-12-01, verified = false }
+rules = [{ code = "inn", name = { ru = "Нужен ИНН" }, when = ["applicant.kind=person"], requests = ["inn.by-document"] }]
+"#;
+
 /// Changes each entry of an array of tables in a catalogue's file.
 fn edit(file: &mut v1::CatalogueFile, array: &str, change: impl FnMut(&mut toml::Table)) {
     let mut table: toml::Table = file.text.parse().expect("a catalogue is TOML");
@@ -64,6 +87,7 @@ pub async fn install(cluster: &Cluster) -> BTreeMap<String, String> {
         });
     }
     files.push(v1::CatalogueFile { path: "note.toml".into(), text: ON_THE_SPOT.into() });
+    files.push(v1::CatalogueFile { path: "checked.toml".into(), text: FORBIDDEN_REQUEST.into() });
     cluster.fill_with(&files).await;
     rig::install(cluster).await;
     admin.call(channels::module()).await.expect("the archive's module");

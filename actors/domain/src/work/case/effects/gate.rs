@@ -108,6 +108,7 @@ impl Case {
         }
         let mut gate = Gate { before: self, after: self.after(&decision, context), decision, context };
         if gate.after.erased.is_none() {
+            self.expect_valid_payments(&gate.after)?;
             gate.follow_parties(command)?;
             gate.add(gate.after.relocation(context));
             gate.take_automatic_steps();
@@ -125,7 +126,7 @@ impl Case {
                 );
                 gate.add(self.implied_moves(&gate.after, command, context));
                 gate.add(self.claims_after(&gate.after, context));
-                gate.add(self.files_after(&gate.after, context));
+                gate.add(self.files_after(&gate.after, command.is_some(), context));
                 gate.add(gate.after.relist(context));
                 gate.add(
                     gate.after.missing_search_rows(context.level).filter(|_| self.root.opened.is_none()),
@@ -205,6 +206,17 @@ impl Gate<'_> {
             && level::allows(self.context.level, level::CLAIMS)
         {
             self.add(self.after.answers().map(|answers| Entry::AnswersOutdated(answers.body.number).into()));
+        }
+        let (ledger, last) = (self.after.ledger(), self.after.root.requests_last);
+        let has_lost_number = |old: &Party| {
+            let new = members.iter().find(|new| new.id == old.id && old.is_applicant());
+            new.is_some_and(|new| old.identifiers().iter().any(|number| !new.has_identifier(number)))
+        };
+        if (!left.is_empty() || known.iter().any(has_lost_number))
+            && (!ledger.waived.is_empty() || last > ledger.outdated_requests)
+            && level::allows(self.context.level, level::DELIVERIES)
+        {
+            self.add([Entry::RequestsOutdated(last).into()]);
         }
         // An exemption is the payer's own. A submission states it anew.
         let payer = |all: &[Party], case: &Case| {

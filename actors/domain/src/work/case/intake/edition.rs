@@ -147,9 +147,9 @@ impl Case {
         self.answers().is_some_and(|answers| answers.body.number <= self.ledger().outdated_answers)
     }
 
-    /// Refuses to pass a case on while its answers are outdated and can still be saved again.
-    pub(crate) fn expect_current_answers(&self) -> Result<(), Refusal> {
-        if self.has_outdated_answers() && self.is_correctable() {
+    /// Refuses to pass a case on, or to print its application, while its answers are outdated and can still be saved again.
+    pub fn expect_current_answers(&self) -> Result<(), Refusal> {
+        if self.has_outdated_answers() && (self.takes_answers() || self.is_correctable()) {
             return Err(crate::case::amend::explained(
                 ANSWERS_INVALID,
                 "Участник сменился, а в заявлении остались прежние ответы. Проверьте и сохраните их заново",

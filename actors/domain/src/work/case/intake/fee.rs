@@ -217,7 +217,7 @@ impl Case {
                     "The case has its payment already. An officer records a second one",
                 ));
             }
-            if others + payment.share < due {
+            if others.saturating_add(payment.share) < due {
                 return Err(refuse(FEE_UNDERPAID)
                     .with("due_kopecks", due.to_string())
                     .with("paid_kopecks", payment.share.to_string()));

@@ -12,7 +12,7 @@ use super::{
     plans::Plan,
 };
 use crate::{
-    case::{Case, Event, Reply, State, amend::explained},
+    case::{Case, Event, Reply, State, amend::explained, copies::Audience, printable::not_due},
     catalogue::Dated,
     entity::{Context, Decision, Principal, Refusal},
     level,
@@ -38,6 +38,9 @@ impl Standing {
     }
 }
 
+/// Stands for the payer of a payment that may be somebody else's. No party has this id, so no export shows the payment.
+const NOBODY: u32 = u32::MAX;
+
 /// What a case knows about one of its payments, apart from the sums.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Claim {
@@ -49,6 +52,8 @@ pub struct Claim {
     pub payer: u32,
     /// The caller that reported the sum, if it is known.
     pub reporter: Option<Principal>,
+    /// The part of a disputed share that others hold, if the case is void and keeps the rest. Otherwise it is 0.
+    pub yielded: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,6 +61,8 @@ pub struct Verdict {
     pub reference: String,
     pub claimed_ms: i64,
     pub is_granted: bool,
+    /// See [`Claim::yielded`].
+    pub yielded: u64,
 }
 
 /// The cases that the index lists for the payments of a case.
@@ -76,6 +83,7 @@ impl Case {
             claimed_ms: 0,
             payer: 0,
             reporter: None,
+            yielded: 0,
         })
     }
 
@@ -94,23 +102,38 @@ impl Case {
         if !self.has_claim(Standing::Disputed) || mutants::is_active(Fault::CountDisputed) {
             return 0;
         }
-        let disputed =
-            self.payments().into_iter().filter(|one| self.claim_on(one).standing == Standing::Disputed);
-        disputed.map(|one| self.kept_of(&one)).fold(0, u64::saturating_add)
+        self.payments().iter().map(|one| self.disputed_of(one)).fold(0, u64::saturating_add)
     }
 
-    /// Returns true for a mistaken case or an abandoned draft. Another case may take its money until it refunds that.
+    /// Returns how much of a payment other cases hold.
+    pub(super) fn disputed_of(&self, payment: &Payment) -> u64 {
+        match self.claim_on(payment) {
+            Claim { standing: Standing::Disputed, yielded: 0, .. } => self.kept_of(payment),
+            Claim { standing: Standing::Disputed, yielded, .. } => yielded.min(self.kept_of(payment)),
+            _ => 0,
+        }
+    }
+
+    /// Returns true for a mistaken case or an abandoned draft. Another case of its party may take its money until it refunds that.
     pub(super) fn is_void(&self) -> bool {
         self.is_annulled() || self.is_withdrawn() && self.root.due.is_none()
     }
 
-    fn has_moved_share(&self, payment: &Payment) -> bool {
+    pub(super) fn has_moved_share(&self, payment: &Payment) -> bool {
         self.ledger().money.taken.iter().any(|(_, references)| references.contains(&payment.reference))
     }
 
     /// Returns the id of the party that pays now, or 0 if there is none.
     fn payer_id(&self, catalogue: Dated<'_>) -> u32 {
         self.parties().get(self.payer(catalogue) - 1).map_or(0, |party| party.id)
+    }
+
+    /// Returns false if a payment was made by somebody who does not pay in the draft.
+    pub(super) fn is_payer_in(&self, draft: &Self, payment: &Payment, catalogue: Dated<'_>) -> bool {
+        let (members, payer) = (self.members(), self.claim_on(payment).payer);
+        let (own, theirs) = (members.iter().find(|member| member.id == payer), draft.parties());
+        payer != NOBODY
+            && own.zip(theirs.get(draft.payer(catalogue) - 1)).is_none_or(|(own, other)| own.is_same(other))
     }
 
     /// Returns the entry that makes the claims follow the change from this case to `after`.
@@ -131,12 +154,21 @@ impl Case {
                 claimed_ms: context.now_ms,
                 payer: after.payer_id(context.dated()),
                 reporter: Some(context.origin.principal.clone()),
+                yielded: 0,
             };
             // The annulled case has given this share out of its granted money.
             if after.has_moved_share(payment) && !self.has_moved_share(payment) {
-                return Claim { standing: Standing::Granted, ..fresh };
+                let payer = if after.ledger().money.is_taken_from_other_payer { NOBODY } else { fresh.payer };
+                return Claim { standing: Standing::Granted, payer, ..fresh };
             }
-            let Some(was) = old.iter().find(|one| one.is_same(payment)) else { return fresh };
+            let Some(was) = old.iter().find(|one| one.is_same(payment)) else {
+                // This may be a former party's payment with a corrected reference, or the new party's own one.
+                let mut replaced = old.iter().filter(|one| new.iter().all(|kept| !kept.is_same(one)));
+                let is_unclear = replaced.any(|one| {
+                    self.audience_of(one) != Audience::Payer && self.claim_on(one).payer != fresh.payer
+                });
+                return Claim { payer: if is_unclear { NOBODY } else { fresh.payer }, ..fresh };
+            };
             let known = self.claim_on(was);
             let asks_more = after.kept_of(payment) > self.kept_of(was)
                 || (&payment.reference, payment.total) != (&was.reference, was.total);
@@ -158,6 +190,7 @@ impl Case {
                     known.payer
                 },
                 reporter: if payment.share == was.share { known.reporter } else { fresh.reporter },
+                yielded: if standing == Standing::Disputed { known.yielded } else { 0 },
                 ..fresh
             }
         };
@@ -165,46 +198,96 @@ impl Case {
         (claims != self.ledger().claims).then(|| Entry::Claims(claims).into())
     }
 
-    /// Returns how much of a payment this case holds against others. Money whose refund was applied for is gone in any case.
-    fn held_of(&self, payment: &Payment, yields_if_void: bool, catalogue: Dated<'_>) -> u64 {
-        let is_disputed = self.claim_on(payment).standing == Standing::Disputed;
-        if is_disputed || yields_if_void && self.is_void() {
-            self.kept_of(payment).min(self.balance(catalogue).applied)
-        } else {
-            self.kept_of(payment)
-        }
+    /// Returns true if this case's claims go before those of another one, which is void and for the same party.
+    fn takes_over(&self, other: &Self) -> bool {
+        other.is_void() && self.shares_party_with(other)
     }
 
-    /// Returns the other cases together with which this one claims more of a payment than was paid. Without a total, only a batch
-    /// may share one.
+    /// Returns how much of a payment this case holds against others. Money whose refund was applied for is gone in any case.
+    fn held_of(&self, payment: &Payment, yields: bool, catalogue: Dated<'_>) -> u64 {
+        let kept = self.kept_of(payment);
+        let undisputed = if yields { 0 } else { kept - self.disputed_of(payment) };
+        if undisputed == kept { kept } else { undisputed.max(kept.min(self.balance(catalogue).applied)) }
+    }
+
+    /// Returns by how much this case's share and what the others hold exceed a payment. A case may be void because its sum was
+    /// mistyped, so all of it counts as excess until a case that is not void states the total.
+    fn excess_of(&self, own: &Payment, others: &[Self], catalogue: Dated<'_>) -> u64 {
+        let mut named = vec![(self, own.clone())];
+        for other in others.iter().filter(|other| other.id != self.id) {
+            named.extend(other.payments().into_iter().filter(|one| one.is_same(own)).map(|one| (other, one)));
+        }
+        let held = named[1..].iter().map(|(case, one)| case.held_of(one, false, catalogue));
+        let claimed = held.fold(self.kept_of(own), u64::saturating_add);
+        let is_confirmed = named.iter().any(|(case, one)| !case.is_void() && one.total > 0);
+        let stated = named.iter().map(|(_, one)| one.total).filter(|total| is_confirmed && *total > 0).min();
+        claimed.saturating_sub(stated.unwrap_or(0))
+    }
+
+    /// Plans that the void cases of this case's party give up what it needs of a payment. They can refund a confirmed rest.
+    fn plan_yields(&self, own: &Payment, others: &[Self], catalogue: Dated<'_>) -> Plan {
+        let holders = self.rivals_for(own, others, |other, payment| other.held_of(payment, false, catalogue));
+        let (mut excess, mut plan) = (self.excess_of(own, others, catalogue), Plan::new());
+        for void in holders.into_iter().filter(|other| self.takes_over(other)) {
+            for theirs in void.payments().into_iter().filter(|one| one.is_same(own)) {
+                let free = void.held_of(&theirs, false, catalogue) - void.held_of(&theirs, true, catalogue);
+                let part = excess.min(free);
+                excess -= part;
+                if part > 0 {
+                    let (kopecks, applied) =
+                        (void.disputed_of(&theirs) + part, void.balance(catalogue).applied);
+                    plan.push(void.order(Command::Yield { reference: theirs.reference, applied, kopecks }));
+                }
+            }
+        }
+        plan
+    }
+
+    /// Returns the other cases together with which this one claims more of a payment than was paid. Of totals that disagree, the
+    /// smallest counts. Without a total, only a batch may share a payment, and only until one of its cases has refunded its share.
     fn rivals_for<'a>(
         &self,
         own: &Payment,
         others: &'a [Self],
         held: impl Fn(&Self, &Payment) -> u64,
     ) -> Vec<&'a Self> {
-        let (mut total, mut claimed, mut sharers) = (own.total, self.kept_of(own), Vec::new());
+        let (mut totals, mut claimed, mut sharers) = (vec![own.total], self.kept_of(own), Vec::new());
         for other in others.iter().filter(|other| other.id != self.id && self.kept_of(own) > 0) {
             for payment in other.payments().iter().filter(|one| one.is_same(own)) {
                 let share = held(other, payment);
-                (total, claimed) = (total.max(payment.total), claimed.saturating_add(share));
-                sharers.extend((share > 0).then_some(other));
+                if share > 0 {
+                    claimed = claimed.saturating_add(share);
+                    totals.push(payment.total);
+                    sharers.push(other);
+                }
             }
         }
-        sharers.retain(|other| claimed > total && (total > 0 || !self.shares_batch_with(other)));
+        let claimed_ms = self.claim_on(own).claimed_ms;
+        let had_refunded = |other: &Self| other.refunds().any(|print| print.stamp.at_ms < claimed_ms);
+        match totals.into_iter().filter(|total| *total > 0).min() {
+            Some(total) if claimed <= total => sharers.clear(),
+            Some(_) => {}
+            None => sharers.retain(|other| !self.shares_batch_with(other) || had_refunded(other)),
+        }
         sharers
     }
 
     /// Returns the cases that do not leave this one its share of a payment.
     pub fn rivals<'a>(&self, own: &Payment, others: &'a [Self], catalogue: Dated<'_>) -> Vec<&'a Self> {
-        self.rivals_for(own, others, |other, payment| other.held_of(payment, true, catalogue))
+        self.rivals_for(own, others, |other, theirs| other.held_of(theirs, self.takes_over(other), catalogue))
     }
 
     fn verdicts(&self, claimants: &Claimants, catalogue: Dated<'_>) -> Vec<Verdict> {
-        let judge = |payment: Payment| Verdict {
-            claimed_ms: self.claim_on(&payment).claimed_ms,
-            is_granted: !claimants.is_cut && self.rivals(&payment, &claimants.cases, catalogue).is_empty(),
-            reference: payment.reference,
+        let judge = |payment: Payment| {
+            let is_granted =
+                !claimants.is_cut && self.rivals(&payment, &claimants.cases, catalogue).is_empty();
+            let keeps_rest = !is_granted && !claimants.is_cut && self.is_void();
+            Verdict {
+                claimed_ms: self.claim_on(&payment).claimed_ms,
+                is_granted,
+                yielded: if keeps_rest { self.excess_of(&payment, &claimants.cases, catalogue) } else { 0 },
+                reference: payment.reference,
+            }
         };
         self.unjudged().into_iter().map(judge).collect()
     }
@@ -232,6 +315,7 @@ impl Case {
                         reference: theirs.reference.clone(),
                         claimed_ms: other.claim_on(theirs).claimed_ms,
                         is_granted: false,
+                        yielded: 0,
                     };
                     plan.push(other.order(Command::Judge(vec![verdict])));
                     let entry = other
@@ -244,15 +328,7 @@ impl Case {
         }
         let (claimants, verdicts) = (&rest, self.verdicts(&rest, catalogue));
         for (own, _) in self.unjudged().iter().zip(&verdicts).filter(|(_, verdict)| verdict.is_granted) {
-            let holders = self
-                .rivals_for(own, &claimants.cases, |other, payment| other.held_of(payment, false, catalogue));
-            for void in holders.into_iter().filter(|other| other.is_void()) {
-                let applied = void.balance(catalogue).applied;
-                let taken = void.payments().into_iter().filter(|one| one.is_same(own));
-                plan.extend(
-                    taken.map(|one| void.order(Command::Yield { reference: one.reference, applied })),
-                );
-            }
+            plan.extend(self.plan_yields(own, &claimants.cases, catalogue));
         }
         plan.push(self.order(Command::Judge(verdicts)));
         plan
@@ -262,13 +338,23 @@ impl Case {
     /// get their new shares one after the other, so the first may have been disputed by the old share of the next.
     pub fn plan_reclaims(&self, claimants: &Claimants, catalogue: Dated<'_>) -> Plan {
         let (own, mut plan) = (self.payments(), Plan::new());
-        for other in claimants.cases.iter().filter(|other| {
-            other.id != self.id && !other.is_void() && !other.is_blocked() && !claimants.is_cut
-        }) {
+        for other in claimants
+            .cases
+            .iter()
+            .filter(|other| other.id != self.id && !other.is_blocked() && !claimants.is_cut)
+        {
             let fits = |payment: &Payment| {
+                let has_room = || match other.is_void() {
+                    true => {
+                        !self.is_void()
+                            && other.excess_of(payment, &claimants.cases, catalogue)
+                                < other.disputed_of(payment)
+                    }
+                    false => other.rivals(payment, &claimants.cases, catalogue).is_empty(),
+                };
                 other.claim_on(payment).standing == Standing::Disputed
                     && own.iter().any(|one| one.is_same(payment))
-                    && other.rivals(payment, &claimants.cases, catalogue).is_empty()
+                    && has_room()
             };
             let reclaim = |payment: Payment| {
                 other.order(Command::SettleDispute { reference: payment.reference, overrule: false })
@@ -282,9 +368,9 @@ impl Case {
     /// level 12.
     #[must_use]
     pub fn as_judged(mut self, claimants: &Claimants, catalogue: Dated<'_>) -> Self {
-        for Verdict { reference, is_granted, .. } in self.verdicts(claimants, catalogue) {
+        for Verdict { reference, is_granted, yielded, .. } in self.verdicts(claimants, catalogue) {
             let standing = if is_granted { Standing::Granted } else { Standing::Disputed };
-            if let Some(entry) = self.restated(&reference, |claim| Claim { standing, ..claim }) {
+            if let Some(entry) = self.restated(&reference, |claim| Claim { standing, yielded, ..claim }) {
                 self.apply_entry(&entry);
             }
         }
@@ -303,7 +389,7 @@ impl Case {
             let standing = if verdict.is_granted { Standing::Granted } else { Standing::Disputed };
             let entry = self.restated(&verdict.reference, |claim| {
                 let applies = !claim.standing.is_judged() && claim.claimed_ms == verdict.claimed_ms;
-                if applies { Claim { standing, ..claim } } else { claim }
+                if applies { Claim { standing, yielded: verdict.yielded, ..claim } } else { claim }
             });
             decision.events.extend(entry.map(Event::from));
         }
@@ -323,13 +409,23 @@ impl Case {
     pub(super) fn yield_payment(
         &self,
         reference: &str,
-        applied: u64,
+        (applied, kopecks): (u64, u64),
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         if !self.is_void() || self.balance(context.dated()).applied != applied {
             return Err(changed());
         }
-        let entry = self.restated(reference, |claim| Claim { standing: Standing::Disputed, ..claim });
+        // Of two cases that ask at once, each has counted what it could see.
+        let known = self
+            .payments()
+            .iter()
+            .find(|one| one.reference == reference)
+            .map_or(0, |one| self.disputed_of(one));
+        let entry = self.restated(reference, |claim| Claim {
+            standing: Standing::Disputed,
+            yielded: kopecks.max(known),
+            ..claim
+        });
         Ok(Decision { events: Vec::from_iter(entry.map(Event::from)), ..nothing() })
     }
 
@@ -343,10 +439,11 @@ impl Case {
             self.expect_head_for(("Зачесть спорный платёж", "overrule a dispute"), context)?;
         }
         let entry = self.restated(reference, |claim| match (claim.standing, overrule) {
-            (Standing::Disputed, true) => Claim { standing: Standing::Granted, ..claim },
+            (Standing::Disputed, true) => Claim { standing: Standing::Granted, yielded: 0, ..claim },
             (Standing::Disputed, false) => Claim {
                 standing: Standing::Claimed,
                 claimed_ms: context.now_ms.max(claim.claimed_ms + 1),
+                yielded: 0,
                 ..claim
             },
             _ => claim,
@@ -388,6 +485,22 @@ impl Case {
         Ok(())
     }
 
+    /// Refuses a refund while a payment is disputed and the case does not store that, as below feature level 12. The case would count
+    /// the disputed money as refundable, and so could not refuse a second application for the same sum.
+    pub(super) fn expect_no_unstored_dispute(
+        &self,
+        claimants: &Claimants,
+        catalogue: Dated<'_>,
+    ) -> Result<(), Refusal> {
+        if self.verdicts(claimants, catalogue).iter().all(|verdict| verdict.is_granted) {
+            return Ok(());
+        }
+        Err(not_due(
+            "Один из платежей дела записан и в другом деле. Сначала уберите или исправьте его на вкладке «Пошлина»",
+            "no payment that another case has too: remove or correct it first",
+        ))
+    }
+
     /// Refuses the change from this case to `after` if it would spend money whose refund another case has applied for. A conflict
     /// that the case already has does not stop a correction, but it stops the check of that payment.
     pub(super) fn expect_unrefunded(
@@ -405,8 +518,8 @@ impl Case {
             if after.rivals(&payment, others, catalogue).iter().any(is_refunded) {
                 return Err(explained(
                     PAYMENT_CONFLICT,
-                    "Этот платёж заявлен к возврату в другом деле. Чтобы его зачесть, руководитель отменяет то заявление. Если это другая квитанция, допишите к номеру её дату",
-                    "Another case has applied for this payment's refund, which a head can cancel. If this is another receipt, add its date to the number",
+                    "Этот платёж заявлен к возврату в другом деле. Чтобы его зачесть, руководитель отменяет то заявление. Если это другая квитанция, допишите к номеру её дату, а если общая — впишите всю её сумму",
+                    "Another case has applied for this payment's refund, which a head can cancel. If this is another receipt, add its date to the number. If it is a shared one, state its total",
                 ));
             }
         }

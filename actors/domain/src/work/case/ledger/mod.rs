@@ -8,6 +8,7 @@ pub mod custody;
 pub mod money;
 mod moves;
 pub mod plans;
+mod receipts;
 pub mod rehearsal;
 pub mod results;
 pub mod subject;
@@ -45,7 +46,12 @@ pub enum Command {
     /// Sets the shares that an annulled case gives to the case `to`.
     Give { to: String, shares: Vec<Payment> },
     /// Sets the shares that a draft takes from the annulled case `from`.
-    Take { from: String, shares: Vec<Payment> },
+    Take {
+        from: String,
+        shares: Vec<Payment>,
+        #[serde(with = "Since::<12>")]
+        has_other_payer: bool,
+    },
     /// Records who holds some papers now. `seen` is the number of moves that the caller knew.
     Move { items: Vec<Item>, to: Holder, note: String, seen: Option<u32> },
     /// Asks the authority to send back the papers that it holds.
@@ -56,8 +62,8 @@ pub enum Command {
     Step { step: Step, ticks: Option<Ticks>, needed: String },
     /// Records the verdicts on claims. Issued by nodes. The reply is [`Reply::Judged`].
     Judge(Vec<Verdict>),
-    /// A void case gives up a payment that another case is granted, unless it has applied for other refunds than these. Issued by nodes.
-    Yield { reference: String, applied: u64 },
+    /// A void case gives up so much of a payment to cases that are granted it, unless it has applied for other refunds than these. Issued by nodes.
+    Yield { reference: String, applied: u64, kopecks: u64 },
     /// Has a disputed payment judged again, or lets a head grant it. The reply is [`Reply::Judged`].
     SettleDispute { reference: String, overrule: bool },
     /// Sets the result documents that belong to the decision in force.
@@ -163,6 +169,8 @@ pub enum Entry {
         kind: String,
         reason: String,
     },
+    /// A party has left or has other numbers now, so the waivers and the letters up to this request may be about the earlier ones.
+    RequestsOutdated(u32),
 }
 
 impl From<Entry> for Event {
@@ -190,6 +198,9 @@ pub struct Ledger {
     /// The kinds of the required requests that a head has waived.
     #[serde(with = "Since::<12>")]
     pub waived: Vec<String>,
+    /// The number of the last request that was made before a party left or got other numbers.
+    #[serde(with = "Since::<12>")]
+    pub outdated_requests: u32,
 }
 
 impl Case {
@@ -218,6 +229,10 @@ impl Case {
             Entry::AnswersOutdated(number) => ledger.outdated_answers = number,
             Entry::Decided(decided) => ledger.decided = Some(decided),
             Entry::Waived { kind, .. } => ledger.waived.push(kind),
+            Entry::RequestsOutdated(last) => {
+                ledger.waived.clear();
+                ledger.outdated_requests = last;
+            }
         }
     }
 
@@ -269,7 +284,9 @@ impl Case {
             Command::Pay(change) => self.pay(change, context),
             Command::CancelRefund { print } => self.cancel_refund(*print, context),
             Command::Judge(verdicts) => Ok(self.judge(verdicts, context)),
-            Command::Yield { reference, applied } => self.yield_payment(reference, *applied, context),
+            Command::Yield { reference, applied, kopecks } => {
+                self.yield_payment(reference, (*applied, *kopecks), context)
+            }
             Command::SettleDispute { reference, overrule } => {
                 self.settle_dispute(reference, *overrule, context)
             }
@@ -279,7 +296,9 @@ impl Case {
             }
             Command::WaiveRequest { kind, reason } => self.waive_request(kind, reason, context),
             Command::Give { to, shares } => self.give(to, shares, context),
-            Command::Take { from, shares } => self.take(from, shares, context),
+            Command::Take { from, shares, has_other_payer } => {
+                self.take(from, shares, *has_other_payer, context)
+            }
             Command::Move { items, to, note, seen } => self.move_papers(items, to, note, *seen, context),
             Command::Recall { reason } => self.recall(reason, context),
             Command::ReturnResult { reason, term } => self.return_result(reason, term, context),
@@ -328,13 +347,17 @@ impl Case {
             (List::Object, self.object(), !self.object().is_empty()),
             (List::Disputed, office, self.has_claim(Standing::Disputed) && !self.is_void()),
         ];
-        let references =
-            self.root.fee.iter().flat_map(|fee| fee.reference.split(',').take(money::PAYMENTS_MAX).skip(1));
+        // The root has a row for the text before the first comma.
+        let reference = self.root.fee.as_ref().map_or("", |fee| &fee.reference);
+        let payments = self.payments();
+        let receipts = payments.iter().flat_map(|payment| receipts::receipts(&payment.reference));
+        let numbers = receipts.take(money::PAYMENTS_MAX).filter_map(|one| one.key());
+        let later_payments = numbers.filter(|key| Some(*key) != payment_key(reference));
         let keys = lists.into_iter().filter(|(_, _, is_on)| *is_on).map(|(list, owner, _)| list.key(owner));
         let keys = keys
             .chain(self.delivery_list(context.dated(), context.level).map(|(list, owner)| list.key(owner)));
         let keys = keys.chain(self.exchanges().map(|exchange| List::Channel.key(&exchange.channel)));
-        let lists = Lists { keys: keys.chain(references.filter_map(payment_key)).collect(), owes_papers };
+        let lists = Lists { keys: keys.chain(later_payments).collect(), owes_papers };
         (lists != self.ledger().lists).then(|| Entry::Listed(lists).into())
     }
 }

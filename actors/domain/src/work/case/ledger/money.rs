@@ -5,18 +5,16 @@
 //! - paid = used + refundable + applied for + moved + disputed.
 //! - `Root::fee` is the sum of the payments. After `RecordFee` has replaced it, it is the only payment.
 
-use super::{Entry, nothing};
+use super::{Entry, nothing, receipts::receipts};
 use crate::{
-    case::{
-        Case, CaseFee, Event, FeeRecord, FeeStatus, Reply, State, amend::explained, copies::payment_key,
-        prints::Print,
-    },
+    case::{Case, CaseFee, Event, FeeRecord, FeeStatus, Reply, State, amend::explained, prints::Print},
     catalogue::Dated,
     entity::{Context, Decision, Refusal},
     level, limits,
     mutants::{self, Fault},
     refusal::{CASE_CLOSED, CASE_LIMIT, FIELD_INVALID, PAYMENT_CONFLICT, PRINT_UNKNOWN, refuse},
     rows::ApplicantKey,
+    since::Since,
     validators::expect_line,
 };
 use serde::{Deserialize, Serialize};
@@ -62,6 +60,9 @@ pub struct Money {
     pub given: BTreeMap<String, Vec<Payment>>,
     /// The annulled case that this one continues, and the references of the payments taken from it.
     pub taken: Option<(String, Vec<String>)>,
+    /// True if somebody else than this case's payer has made those payments.
+    #[serde(with = "Since::<12>")]
+    pub is_taken_from_other_payer: bool,
 }
 
 /// A case's sums, in kopecks.
@@ -78,13 +79,15 @@ pub struct Balance {
 }
 
 impl Payment {
-    /// Returns the index keys. A record from below feature level 11 may list several references.
+    /// Returns the index keys under which other cases may list this payment. A record from below feature level 11 may name several.
     pub fn keys(&self) -> impl Iterator<Item = ApplicantKey> {
-        self.reference.split(',').filter_map(payment_key)
+        receipts(&self.reference).into_iter().flat_map(|receipt| receipt.lookup_keys())
     }
 
     pub fn is_same(&self, other: &Self) -> bool {
-        self.reference == other.reference || self.keys().any(|own| other.keys().any(|key| key == own))
+        let theirs = receipts(&other.reference);
+        self.reference == other.reference
+            || receipts(&self.reference).iter().any(|own| theirs.iter().any(|one| own.is_same(one)))
     }
 }
 
@@ -193,6 +196,40 @@ impl Case {
         Ok(())
     }
 
+    /// Refuses the change from this case to `after` if a new or changed payment cannot be true.
+    pub(crate) fn expect_valid_payments(&self, after: &Self) -> Result<(), Refusal> {
+        if self.root.fee == after.root.fee && self.ledger().money == after.ledger().money {
+            return Ok(());
+        }
+        let old = self.payments();
+        for new in after.payments() {
+            let was = old.iter().find(|one| one.is_same(&new));
+            if was.is_none_or(|was| (was.share, was.total) != (new.share, new.total)) {
+                expect_plausible(new.share.max(new.total))?;
+            }
+            if was.is_none() && new.keys().next().is_none() {
+                return invalid(
+                    "reference",
+                    "Впишите УИН или номер квитанции",
+                    "the УИН or the number of the receipt",
+                );
+            }
+            // A record of `RecordFee` may list a top-up beside the moved share, and state their sum.
+            let is_same_money =
+                |was: &Payment| receipts(&new.reference).len() <= receipts(&was.reference).len();
+            let has_grown = was
+                .is_some_and(|was| self.has_moved_share(was) && new.share > was.share && is_same_money(was));
+            if has_grown && self.state() != State::Draft {
+                return Err(explained(
+                    PAYMENT_CONFLICT,
+                    "Перенесённую долю увеличить нельзя. Остаток возвращают по заявлению в аннулированном деле, а доплату вносят отдельным платежом",
+                    "A moved share cannot grow. The annulled case refunds the rest, and a top-up is a payment of its own",
+                ));
+            }
+        }
+        Ok(())
+    }
+
     pub(crate) fn money(&self) -> Money {
         Money { payments: self.payments(), ..self.ledger().money.clone() }
     }
@@ -228,15 +265,7 @@ impl Case {
         let (mut money, mut new) = (self.money(), change.payment.clone());
         let (_, fee) = self.listed_fee(context.dated())?;
         let exemption = change.exemption.as_ref().map(|code| fee.exemption(code)).transpose()?;
-        let invalid =
-            |field, russian, english| Err(explained(FIELD_INVALID, russian, english).with(field, english));
-        if [new.share, new.total, change.assessed.unwrap_or(0)].iter().any(|sum| *sum > KOPECKS_MAX) {
-            return invalid(
-                "paid_kopecks",
-                "Проверьте сумму: она больше миллиарда рублей",
-                "at most a billion roubles",
-            );
-        }
+        expect_plausible(change.assessed.unwrap_or(0))?;
         if (1..new.share).contains(&new.total) {
             return invalid(
                 "total_kopecks",
@@ -246,13 +275,6 @@ impl Case {
         }
         if new.share > 0 && money.payments.iter().all(|own| own.reference != new.reference) {
             expect_line("reference", &new.reference, limits::CODE_MAX)?;
-            if new.keys().next().is_none() {
-                return invalid(
-                    "reference",
-                    "Впишите УИН или номер квитанции",
-                    "the УИН or the number of the receipt",
-                );
-            }
         }
         let replaced = Payment { reference: change.replaces.clone(), ..Payment::default() };
         if let Some(own) = money.payments.iter().find(|own| own.is_same(&new)) {
@@ -261,14 +283,6 @@ impl Case {
                     PAYMENT_CONFLICT,
                     "Этот платёж уже записан в деле с другой суммой. Исправьте его на вкладке «Пошлина»",
                     "The case has this payment with another sum: correct that one",
-                ));
-            }
-            let is_taken = money.taken.iter().any(|(_, references)| references.contains(&own.reference));
-            if is_taken && new.share > own.share && self.state() != State::Draft {
-                return Err(explained(
-                    PAYMENT_CONFLICT,
-                    "Перенесённую долю увеличить нельзя. Остаток возвращают по заявлению в аннулированном деле, а доплату вносят отдельным платежом",
-                    "A moved share cannot grow. The annulled case refunds the rest, and a top-up is a payment of its own",
                 ));
             }
             new.checked |= own.checked && own.share == new.share;
@@ -323,8 +337,20 @@ impl Case {
         let mut money = self.money();
         let before = money.given.remove(to).unwrap_or_default();
         // A plan gives disputed money only to the draft that holds it.
-        let balance = self.balance(context.dated());
-        if sum(shares).saturating_sub(sum(&before)) > balance.refundable + balance.disputed {
+        let (balance, payments) = (self.balance(context.dated()), self.payments());
+        let (mut disputed, mut undisputed) = (0, 0);
+        for payment in &payments {
+            let part = |of: &[Payment]| sum(of.iter().filter(|share| share.is_same(payment)));
+            let more = part(shares).saturating_sub(part(&before));
+            if more > self.kept_of(payment) {
+                return Err(changed());
+            }
+            let held_by_draft = more.min(self.disputed_of(payment));
+            disputed += held_by_draft;
+            undisputed += more - held_by_draft;
+        }
+        let is_known = |share: &Payment| payments.iter().any(|payment| payment.is_same(share));
+        if disputed > balance.disputed || undisputed > balance.refundable || !shares.iter().all(is_known) {
             return Err(changed());
         }
         money.given.extend((!shares.is_empty()).then(|| (to.to_owned(), shares.to_vec())));
@@ -344,6 +370,7 @@ impl Case {
         &self,
         from: &str,
         shares: &[Payment],
+        has_other_payer: bool,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         if self.state() != State::Draft {
@@ -353,11 +380,31 @@ impl Case {
             self.own_payments().into_iter().filter(|own| !shares.iter().any(|share| share.is_same(own)));
         let taken = Some((from.to_owned(), shares.iter().map(|one| one.reference.clone()).collect()));
         self.store_money(
-            Money { payments: shares.iter().cloned().chain(own).collect(), taken, ..self.money() },
+            Money {
+                payments: shares.iter().cloned().chain(own).collect(),
+                taken,
+                is_taken_from_other_payer: has_other_payer,
+                ..self.money()
+            },
             None,
             context,
         )
     }
+}
+
+fn invalid<T>(field: &str, russian: &str, english: &str) -> Result<T, Refusal> {
+    Err(explained(FIELD_INVALID, russian, english).with(field, english))
+}
+
+fn expect_plausible(kopecks: u64) -> Result<(), Refusal> {
+    if kopecks > KOPECKS_MAX {
+        return invalid(
+            "paid_kopecks",
+            "Проверьте сумму: она больше миллиарда рублей",
+            "at most a billion roubles",
+        );
+    }
+    Ok(())
 }
 
 pub(crate) fn changed() -> Refusal {

@@ -90,7 +90,7 @@ impl Case {
     /// Plans that another case accounts for the originals which lie with its own set. For the others, it refers to this case.
     fn pass_originals(&self, to: &Self) -> Plan {
         let mut plan = Plan::new();
-        for (own, twin) in self.twins_in(to).into_iter().filter(|_| !self.is_blocked() && !to.is_blocked()) {
+        for (own, twin) in self.twins_in(to) {
             match self.holder(own) {
                 Some(holder) if holder == to.set_holder() && self.paper_lies_in(to.holding_office()) => plan
                     .extend(
@@ -203,29 +203,46 @@ impl Case {
         Ok(old.pass_originals(self))
     }
 
-    /// Plans that a draft which ends unaccepted gives back the money that it took.
+    /// Plans that a draft gives back the money that it took, because it ends unaccepted or has become a stranger's.
     pub(super) fn plan_giving_back(&self, linked: &[Self]) -> Plan {
         // A payment that the draft has corrected is its own, so it must not count in the annulled case again.
         let mut taken = self.ledger().money.taken.iter().flat_map(|(_, references)| references);
         let is_intact = taken.all(|one| self.payments().iter().any(|own| own.reference == *one));
-        let old = linked.iter().find(|old| Some(old.id()) == self.moved_from() && !old.is_blocked());
-        old.filter(|_| is_intact && !self.is_blocked())
-            .map(|old| old.plan_shares(self, Vec::new()))
-            .unwrap_or_default()
+        let Some(old) = linked.iter().find(|old| Some(old.id()) == self.moved_from() && is_intact) else {
+            return Plan::new();
+        };
+        // The draft keeps the money whose refund it has applied for.
+        let applied: u64 = self.refunds().map(|print| print.sheet.kopecks).sum();
+        let mut needed = applied.saturating_sub(sum(&self.own_payments()));
+        let mut kept = Vec::new();
+        for payment in self.payments().into_iter().filter(|one| self.has_moved_share(one)) {
+            let share = needed.min(payment.share);
+            needed -= share;
+            kept.extend((share > 0).then_some(Payment { share, ..payment }));
+        }
+        if kept.is_empty() {
+            return old.plan_shares(self, kept, false);
+        }
+        vec![
+            self.order(Ledger::Take {
+                from: old.id.to_string(),
+                shares: kept.clone(),
+                has_other_payer: self.ledger().money.is_taken_from_other_payer,
+            }),
+            old.order(Ledger::Give { to: self.id.to_string(), shares: kept }),
+        ]
     }
 
-    /// Plans that the next case of a batch takes over the notices of this one, which ends. A withdrawn or annulled case passes on
-    /// its originals too. At a hand-out, the clerk says what happens to them.
-    pub(super) fn plan_leaving(&self, linked: &[Self], is_withdrawn: bool) -> Plan {
-        let open = Vec::from_iter(
-            linked.iter().filter(|one| one.is_open() && !one.is_blocked() && !self.is_blocked()),
-        );
+    /// Plans that the next case of a batch takes over the notices of this one, which ends. It takes the originals too, unless a clerk
+    /// has said at the desk what happens to them.
+    pub(super) fn plan_leaving(&self, linked: &[Self], passes_originals: bool) -> Plan {
+        let open = Vec::from_iter(linked.iter().filter(|one| one.is_open()));
         let twin = open.iter().find(|one| one.applicants == self.applicants);
         let Some(next) = twin.or(open.first()) else {
             return Plan::new();
         };
-        let mut plan = if is_withdrawn { self.pass_originals(next) } else { Plan::new() };
-        for other in open.iter().filter(|one| is_withdrawn && one.id != next.id) {
+        let mut plan = if passes_originals { self.pass_originals(next) } else { Plan::new() };
+        for other in open.iter().filter(|one| passes_originals && one.id != next.id) {
             let refers = other.papers().filter(|(_, holder)| *holder == Holder::Case(self.id.to_string()));
             plan.extend(refers.filter_map(|(item, _)| other.place(item, Holder::Case(next.id.to_string()))));
         }
@@ -247,8 +264,8 @@ impl Case {
     }
 
     /// Plans that a draft has these shares of this case's payments. Wherever it is cut, no sum counts in both cases.
-    fn plan_shares(&self, draft: &Self, shares: Vec<Payment>) -> Plan {
-        let take = |shares| draft.order(Ledger::Take { from: self.id.to_string(), shares });
+    fn plan_shares(&self, draft: &Self, shares: Vec<Payment>, has_other_payer: bool) -> Plan {
+        let take = |shares| draft.order(Ledger::Take { from: self.id.to_string(), shares, has_other_payer });
         let is_given = self.ledger().money.given.get(draft.id()).map_or(&[][..], Vec::as_slice) == shares;
         let mut plan = Plan::new();
         if !is_given {
@@ -291,21 +308,22 @@ impl Case {
                 .payments()
                 .into_iter()
                 .filter(|own| own.is_same(one) && draft.claim_on(own).standing == Standing::Granted);
-            (self.claim_on(one).standing == Standing::Disputed)
-                .then(|| sum(&Vec::from_iter(typed)).min(self.kept_of(one)))
+            sum(&Vec::from_iter(typed)).min(self.disputed_of(one))
         };
         let balance = self.balance(catalogue);
         let movable = balance.refundable
             + sum(&given)
-            + payments.iter().filter_map(yielded).sum::<u64>().min(balance.disputed);
+            + payments.iter().map(yielded).sum::<u64>().min(balance.disputed);
         let mut wanted = due.saturating_sub(own).min(movable);
         let shares = payments.iter().filter_map(|one| {
-            let left = yielded(one).unwrap_or_else(|| self.kept_of(one));
+            let left = self.kept_of(one) - self.disputed_of(one) + yielded(one);
             let share = wanted.min(left + sum(given.iter().filter(|own| own.is_same(one))));
             wanted -= share;
             let total = if self.root.details.batch.is_empty() { one.total.max(one.share) } else { one.total };
             (share > 0).then(|| Payment { share, total, ..one.clone() })
         });
-        Ok(self.plan_shares(draft, shares.collect()))
+        let shares = Vec::from_iter(shares);
+        let has_other_payer = shares.iter().any(|one| !self.is_payer_in(draft, one, catalogue));
+        Ok(self.plan_shares(draft, shares, has_other_payer))
     }
 }

@@ -26,7 +26,7 @@ pub trait Cases {
 pub struct Order {
     pub case: String,
     pub command: Command,
-    /// True if the caller may not change that case, so that the node does it.
+    /// True if the caller may not change that case, or the case is blocked, so that the node does it.
     pub by_node: bool,
 }
 
@@ -61,7 +61,6 @@ impl Command {
                 | Self::TakeOver
                 | Self::Work(_)
                 | Self::Import(_)
-                | Self::Erase(_)
                 | Self::Backfill(_)
                 | Self::BringUpToDate
                 | Self::Recount
@@ -116,8 +115,14 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
             let is_alone = implied.is_empty();
             for (id, command) in implied {
                 let other = self.copy(&id)?;
-                let order = Order { by_node: !self.works_on(&other), case: id, command };
-                let changed = self.tried(&other, &order).map_err(|refusal| {
+                let order =
+                    Order { by_node: !self.works_on(&other) || other.is_blocked(), case: id, command };
+                let tried = self.tried(&other, &order);
+                // Ignored: the law requires an erasure, whatever another case says.
+                if tried.is_err() && after.erased.is_some() {
+                    break;
+                }
+                let changed = tried.map_err(|refusal| {
                     Stop::Forbidden(if order.by_node || order.case == own.case {
                         Refusal { details: BTreeMap::new(), ..refusal }
                     } else {
@@ -148,22 +153,39 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
             let others = self.current(self.cases.claimants(after).map_err(Stop::Unread)?.cases);
             before.expect_unrefunded(after, &others, self.context.dated()).map_err(Stop::Forbidden)?;
         }
-        let has_ended = before.is_open() && !after.is_open();
-        let is_accepted =
-            before.state() == State::Draft && after.state() != State::Draft && !after.is_withdrawn();
-        if !has_ended && !is_accepted {
+        if after.refunds().count() > before.refunds().count() && !before.unjudged().is_empty() {
+            let claimants = self.cases.claimants(before).map_err(Stop::Unread)?;
+            before.expect_no_unstored_dispute(&claimants, self.context.dated()).map_err(Stop::Forbidden)?;
+        }
+        let is_erased = before.erased.is_none() && after.erased.is_some();
+        let has_ended = is_erased || before.is_open() && !after.is_open();
+        let was_draft = before.state() == State::Draft;
+        let is_accepted = was_draft && after.state() != State::Draft && !after.is_withdrawn() && !is_erased;
+        let has_new_parties =
+            was_draft && before.moved_from().is_some() && before.applicants != after.applicants;
+        if !has_ended && !is_accepted && !has_new_parties {
             return Ok(Plan::new());
         }
         let mut linked = self.current(self.cases.linked(before).map_err(Stop::Unread)?);
         linked.retain(|other| !self.is_offline || !other.is_annulled());
         if !level::allows(self.context.level, level::CLAIMS) {
-            linked.retain(|other| self.works_on(other));
+            linked.retain(|other| self.works_on(other) && !other.is_blocked() && !before.is_blocked());
         }
-        let mut plan = match before.state() {
-            _ if is_accepted => before.plan_taking_originals(&linked).map_err(Stop::Forbidden)?,
-            State::Draft => before.plan_giving_back(&linked),
-            _ => before.plan_leaving(&linked, after.is_withdrawn()),
+        let is_strangers =
+            linked.iter().any(|old| Some(old.id()) == before.moved_from() && !old.shares_party_with(after));
+        let is_at_desk =
+            after.steps().last().is_some_and(|last| last.step.kind().hands_out() && !last.is_download());
+        let mut plan = if is_accepted {
+            before.plan_taking_originals(&linked).map_err(Stop::Forbidden)?
+        } else if !was_draft {
+            before.plan_leaving(&linked, !is_at_desk)
+        } else if has_ended || is_strangers {
+            before.plan_giving_back(&linked)
+        } else {
+            Plan::new()
         };
+        // A change would start the retention term again. If the erasure fails, the verdict keeps money from counting twice.
+        plan.retain(|(id, _)| !is_erased || id != before.id());
         plan.retain(|(_, command)| level::allows(self.context.level, command.row().level));
         Ok(plan)
     }

@@ -4,7 +4,8 @@
 //! |---|---|
 //! | comes with files | only those |
 //! | is a result | all that the case has |
-//! | is a refusal | those that its own side, the centre or the authority, has added |
+//! | is a refusal that has come back on a register | none, because no program has prepared it |
+//! | is another refusal | those that its own side, the centre or the authority, has added |
 //!
 //! Later files join it. Any other one is withheld until a clerk names it. The ledger stores a list only where that leaves a file out.
 
@@ -55,16 +56,19 @@ impl Case {
         is_other.then(|| Entry::Decided(Decided { step, documents }).into())
     }
 
-    /// Returns the entry that makes the decision's files follow the change from this case to `after`.
-    pub(crate) fn files_after(&self, after: &Self, context: &Context<'_>) -> Option<Event> {
+    /// Returns the entry that makes the decision's files follow the change from this case to `after`. `is_called` is false if a
+    /// message has caused that change.
+    pub(crate) fn files_after(&self, after: &Self, is_called: bool, context: &Context<'_>) -> Option<Event> {
         let decision = after.decision().filter(|_| level::allows(context.level, level::DELIVERIES))?;
         let is_new = self.decision().is_none_or(|old| old.number != decision.number);
         let is_fresh = |one: &Document| {
             self.documents().all(|old| old.number != one.number || old.effective_kind() != RESULT)
         };
+        let is_checked_off = is_new && !is_called && !is_authoritys(&decision.stamp.by, context);
         let fits = |one: &Document| {
             decision.step.kind() != StepKind::ReceiveRefusal
-                || is_authoritys(&one.added_by, context) == is_authoritys(&decision.stamp.by, context)
+                || !is_checked_off
+                    && is_authoritys(&one.added_by, context) == is_authoritys(&decision.stamp.by, context)
         };
         let brings_files = is_new && after.result_files().any(is_fresh);
         after.naming(|one| match (is_new, is_fresh(one)) {

@@ -2,7 +2,7 @@
 
 use crate::{
     case::{Case, State, StepKind},
-    catalogue::Route,
+    catalogue::{Dated, Route},
     level,
 };
 
@@ -133,7 +133,18 @@ impl Case {
         self.steps_on(self.route())
     }
 
-    pub(crate) fn steps_on(&self, route: Route) -> Vec<StepKind> {
+    /// Returns the route that the case will take. Unlike [`Self::route`], it follows the edition in force for a draft.
+    pub fn route_ahead(&self, catalogue: Dated<'_>) -> Route {
+        match self.service(catalogue) {
+            Some(service) if self.state() == State::Draft && self.root.edition.is_some() => {
+                service.details.route
+            }
+            _ => self.route(),
+        }
+    }
+
+    /// Returns the steps that the case is offered on this route.
+    pub fn steps_on(&self, route: Route) -> Vec<StepKind> {
         let known = |step: &StepKind| self.root.edition.is_some() || step.level() < level::SERVICES;
         allowed(route, self.state()).filter(known).filter(|step| !self.is_held_back(*step)).collect()
     }

@@ -1,8 +1,8 @@
 //! How a case ends if nobody comes to the desk.
 //!
 //! An outside system confirms that it has delivered the result. An authority that issues its results itself keeps the case until it
-//! confirms that. Released portals never confirm, so an order without papers is archived as unclaimed when its storage ends. Its
-//! retention term then runs, and the portal can still fetch the files.
+//! confirms that. Released portals never confirm, so an order without papers becomes unclaimed when its storage ends. Its
+//! retention term then runs, while the portal can still fetch the files and a clerk can still hand the result out.
 
 use crate::{
     case::{
@@ -11,6 +11,7 @@ use crate::{
     },
     catalogue::{Dated, Route},
     entity::{Context, Decision, Refusal, TimerChange},
+    mutants::{self, Fault},
     refusal::{CASE_STEP_IMPOSSIBLE, RESULT_NOT_ELECTRONIC, refuse},
     time::{local_hour_ms, plus_days},
 };
@@ -38,12 +39,31 @@ impl Case {
         Ok(files)
     }
 
+    /// Refuses a confirmation if the files are not the whole result. A scan does not replace a paper that the authority has sent, or
+    /// a result that must be collected in person, unless the service says that its results are electronic.
+    fn expect_wholly_electronic(&self, catalogue: Dated<'_>) -> Result<(), Refusal> {
+        let service = self.known_service(catalogue)?;
+        let is_in_person = self.requirements(service).is_collected_in_person(service.representative);
+        let is_paper = self.outcome() == Outcome::Result
+            && !service.details.electronic_result
+            && (self.paper_sending().is_some() || is_in_person);
+        if is_paper || self.release(Way::Portal, catalogue)?.iter().any(|one| self.scan(one.number).is_none())
+        {
+            return Err(explained(
+                RESULT_NOT_ELECTRONIC,
+                "Результат или его часть выдаётся на бумаге в МФЦ",
+                "The centre hands out the result, or a part of it, on paper",
+            ));
+        }
+        Ok(())
+    }
+
     /// Returns true for an outside system's order that is ready, and of which the centre has no paper.
     pub(crate) fn is_paperless_order(&self, catalogue: Dated<'_>) -> bool {
         self.state() == State::ReadyForIssue
             && self.is_external()
             && self.paper_sending().is_none()
-            && self.paper_lies_in(&self.root.office)
+            && self.in_transit_to().is_none()
             && !self.documents().any(|one| one.is_paper())
             // Ignored: whatever keeps the result from its portal leaves the case to a clerk.
             && self.deliverable(catalogue).is_ok()
@@ -69,9 +89,8 @@ impl Case {
     pub(crate) fn end_undelivered(&self, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let mut decision = done(Vec::new(), Reply::None);
         // A step that was decided just before may have made the timer obsolete.
-        if self.is_paperless_order(context.dated()) {
+        if self.is_paperless_order(context.dated()) && !mutants::is_active(Fault::KeepUnconfirmed) {
             self.then_step(&mut decision, &Step::MarkUnclaimed, context)?;
-            self.then_step(&mut decision, &Step::Archive, context)?;
         }
         Ok(decision)
     }
@@ -108,6 +127,7 @@ impl Case {
             self.issue_by_authority("")?
         } else {
             let files = self.deliverable(context.dated())?;
+            self.expect_wholly_electronic(context.dated())?;
             if !seen.is_empty()
                 && (files.iter().any(|one| !seen.contains(one))
                     || seen.iter().any(|one| !files.contains(one)))

@@ -252,6 +252,13 @@ impl Case {
             (StepKind::MakeReady, _) if self.holding_office() != self.issuing_office() => {
                 Err(refuse(PAPER_NOT_ARRIVED).with("office", self.issuing_office()))
             }
+            // An order without papers ends by itself, whichever office has it by then.
+            (StepKind::MarkUnclaimed, _)
+                if context.origin.principal.kind != "operator"
+                    && self.is_paperless_order(context.dated()) =>
+            {
+                Ok(())
+            }
             // A set that a channel has delivered needs no paper.
             (StepKind::SendToAuthority, _) if self.is_set_taken() => Ok(()),
             (

@@ -157,6 +157,9 @@ impl Case {
 
     /// The error tells an officer why the application needs one.
     fn accept_alone(&self, request: &KindsRequest, context: &Context<'_>) -> Result<Decision<Self>, String> {
+        if self.route_ahead(context.dated()) != Route::Automatic {
+            return Err("Услуга больше не оказывается автоматически".to_owned());
+        }
         if self.applicants().any(|one| {
             matches!(one, Applicant::AuthorisedRepresentative(_) | Applicant::ForeignEntityRepresentative(_))
         }) {

@@ -1,6 +1,7 @@
 //! The requests that a service's rules require before a case goes on.
 //!
-//! A request that cannot be sent stays owed, until a letter has answered it or a head has waived it.
+//! A request that cannot be sent stays owed, until a letter has answered it or a head has waived it. Neither outlasts a party
+//! that leaves the case, or whose numbers are corrected.
 
 use crate::{
     case::{Case, ExchangeState, Reply, amend::explained, check, decide::done, ledger::Entry},
@@ -60,6 +61,7 @@ impl Case {
             |one| {
                 let is_answered = one.answered_ms.is_some() && one.answer != Outcome::Withdrawn.name();
                 is_answered
+                    && one.number > self.ledger().outdated_requests
                     && [&kind.code, &kind.title.ru]
                         .iter()
                         .any(|name| name_key(&one.subject).contains(&name_key(name)))

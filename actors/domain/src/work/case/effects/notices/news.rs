@@ -117,10 +117,13 @@ impl Case {
             }
             Lifecycle::Unclaimed { .. } | Lifecycle::Archived { after: State::Unclaimed } => {
                 // The applicant of an order that has ended by itself has probably fetched the result.
-                let is_archived_order = self
-                    .steps()
-                    .any(|record| record.step == Step::Archive && record.stamp.by.kind != "operator");
-                vec![of(Occasion::Unclaimed, StepKind::MarkUnclaimed).filter(|_| !is_archived_order)]
+                let has_ended_itself = self.is_external()
+                    && self.steps().any(|record| {
+                        record.step == Step::MarkUnclaimed
+                            && record.stamp.by.kind != "operator"
+                            && self.placement().is_none()
+                    });
+                vec![of(Occasion::Unclaimed, StepKind::MarkUnclaimed).filter(|_| !has_ended_itself)]
             }
             Lifecycle::Withdrawn { .. } | Lifecycle::Archived { .. } => {
                 vec![of(if declined { Occasion::Declined } else { Occasion::Withdrawn }, StepKind::Withdraw)]
