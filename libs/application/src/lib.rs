@@ -24,6 +24,7 @@ pub mod mrz;
 pub mod naming;
 pub mod party;
 mod pattern;
+pub mod payee;
 mod prefill;
 mod problem;
 pub mod rules;

@@ -216,6 +216,8 @@ pub struct Fee {
     pub exemption: String,
     /// The sum that was paid, or empty.
     pub paid: String,
+    /// The whole of the payments if other cases share them, or empty.
+    pub total: String,
     /// The sum whose refund the payer may apply for, or empty.
     pub refundable: String,
     pub payer: String,

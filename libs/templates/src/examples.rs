@@ -236,6 +236,7 @@ pub fn case(form: Form) -> Case {
         fee: Fee {
             purpose: charge.purpose,
             paid: charge.amount.clone(),
+            total: String::new(),
             refundable: charge.amount.clone(),
             payer: "Образцова Анна Петровна".into(),
             amount: charge.amount,

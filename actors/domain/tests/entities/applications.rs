@@ -10,9 +10,12 @@ use crate::entities::{
     world::World,
 };
 use okno_domain::{
-    case::{Command, DocumentForm, DocumentHandling, FeeStatus, Opening, Refilled, Reply, Step, set::Medium},
+    case::{
+        Case, Command, DocumentForm, DocumentHandling, Event, FeeStatus, Opening, Refilled, Reply, Step,
+        copies::payment_key, set::Medium,
+    },
     catalogue::{Route, Term},
-    entity::{Entity, Refusal},
+    entity::{Entity, EventMeta, Refusal},
     exchange::BODY_BYTES_MAX,
     level,
     people::{
@@ -395,4 +398,23 @@ fn below_level_nine_nothing_new_is_written_and_older_cases_go_on_as_before() {
     assert_eq!((older.edition(), older.route(), older.fee(world.dated())), (None, Route::Authority, None));
     let sent = advance(&mut world, &id, Step::SendToAuthority { register_number: String::new() });
     assert_eq!(warnings(sent), NONE);
+}
+
+#[test]
+fn an_upgrade_lists_a_payment_under_its_bare_number() {
+    let mut world = world_with("", |service| service.details.fee = Some(fee()));
+    let id = open(&mut world);
+    // A release of level 11 listed this payment only under its whole text.
+    let Command::RecordFee(record) = pay("", "чек № 25341", 100) else { unreachable!() };
+    let meta = EventMeta { time_ms: world.now_ms, origin: world.origin.clone() };
+    world.held::<Case>(&id).commit(&id, &[Event::FeeRecorded(record)], &meta);
+    let key = payment_key("25341").unwrap();
+    let is_listed =
+        |world: &World| world.cases[&id].rows().values().flatten().any(|row| row.key.starts_with(&key));
+    let lacks_list = |world: &World, level| world.cases[&id].state.lacks_list(world.dated(), level);
+    assert!(!is_listed(&world) && lacks_list(&world, 12) && !lacks_list(&world, 11));
+
+    world.level = level::CLAIMS;
+    world.by(("node", "1"), |world| world.case(&id, &Command::BringUpToDate)).unwrap();
+    assert!(is_listed(&world) && !lacks_list(&world, 12));
 }

@@ -5,15 +5,15 @@ use okno_client::v1;
 use okno_e2e::{PATIENCE, cluster::Cluster, eventually, people};
 use std::collections::BTreeMap;
 
-/// Raises the feature level, and waits for the backfill and for a recount by today's rules. Data that was
-/// recorded at feature level 10 or later has nothing to backfill.
-pub async fn survive_the_migrations(cluster: &Cluster, recorded_level: u32) {
+/// Raises the feature level, and waits for the upgrade of the cases and for a recount by today's rules. No deadline, sum or holder
+/// may change.
+pub async fn survive_the_migrations(cluster: &Cluster) {
     let views = async || {
         let (admin, mut all) = (cluster.admin(), BTreeMap::new());
         for row in cases(cluster).await {
             let read = v1::GetCaseRequest { case_id: row.case_id.clone(), ..Default::default() };
             let case = admin.call(read).await.expect("a case").case.unwrap_or_default();
-            all.insert(row.case_id, (row.deadline, case.obligations, case.fee, case.ledger));
+            all.insert(row.case_id, (row.deadline, case.obligations, case.fee, case.ledger, case.location));
         }
         all
     };
@@ -28,7 +28,7 @@ pub async fn survive_the_migrations(cluster: &Cluster, recorded_level: u32) {
     admin.call(v1::PutOfficeRequest { office, ..Default::default() }).await.expect("an office");
 
     eventually("both migrations end", PATIENCE, async || {
-        (completed("days") > recounts && (recorded_level >= 10 || completed("what came") > 0))
+        (completed("days") > recounts && completed("what came") > 0)
             .then_some(())
             .ok_or_else(|| cluster.log(1))
     })

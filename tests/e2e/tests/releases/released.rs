@@ -69,7 +69,7 @@ async fn data_is_intact_and_usable(name: &str, level: u32) {
     let file = TestFile::new(1, 100_000);
     file.upload(&cluster.officer()).await.expect("the release's level has files");
     cluster.assert_files(&[file]).await;
-    super::deadlines::survive_the_migrations(&cluster, level).await;
+    super::deadlines::survive_the_migrations(&cluster).await;
     assert!(cluster.terminate(1).await.success());
     cluster.assert_verified(1);
     weeks_later(&mut cluster).await;
@@ -150,7 +150,7 @@ async fn data_from_636c2b4_is_intact_and_usable() {
     older_cases_get_numbers(&cluster).await;
     paper.upload(&cluster.officer()).await.expect("the level is raised");
     cluster.assert_files(&[paper]).await;
-    super::deadlines::survive_the_migrations(&cluster, RELEASED_LEVEL).await;
+    super::deadlines::survive_the_migrations(&cluster).await;
     assert!(cluster.terminate(1).await.success());
     cluster.assert_verified(1);
     weeks_later(&mut cluster).await;

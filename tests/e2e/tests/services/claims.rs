@@ -235,3 +235,34 @@ async fn many_receipts_with_one_number_and_other_dates_cause_no_dispute() {
         );
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_number_without_a_date_is_any_receipt_that_existed_then() {
+    let (_cluster, officer) = centre().await;
+    let (first, second) = (accepted(&officer, 1).await, accepted(&officer, 2).await);
+    officer.call(put(&first, "25341", FEE)).await.unwrap();
+    for (reference, is_reused) in [("25341 от 29.11.2020", true), ("25341 от 29.11.2099", false)] {
+        let warnings = officer.call(record(&second, reference)).await.unwrap().warnings;
+        assert_eq!(!warnings.is_empty(), is_reused, "{reference}");
+    }
+    assert_eq!(officer.call(put(&first, "25341, 29.11.2020", FEE)).await.unwrap().paid_kopecks, FEE);
+    assert_eq!(officer.call(put(&first, "25341, 30.11.2020", FEE)).await.unwrap().paid_kopecks, 2 * FEE);
+    assert_eq!(why(officer.call(put(&first, "25341", FEE)).await), "FIELD_INVALID");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_refund_states_the_whole_payment_and_keeps_its_number_in_the_case() {
+    let (cluster, officer) = centre().await;
+    let id = accepted(&officer, 1).await;
+    officer.call(share(&id, "КВ-1", 2 * FEE)).await.unwrap();
+    officer.step(&id, withdraw()).await.unwrap();
+    let sheet = refund(&officer, &id).await.unwrap();
+    assert!(sheet.contains("уплачено 8 000,00") && sheet.contains("Эта часть платежа"), "{sheet}");
+
+    let renamed = v1::PutPaymentRequest { replaces: "КВ-1".into(), ..put(&id, "КВ-7", FEE) };
+    assert_eq!(why(officer.call(renamed.clone()).await), "PAYMENT_CONFLICT");
+    let print = officer.case(&id).await.unwrap().ledger.unwrap().refunds[0];
+    head(&cluster).call(v1::CancelRefundRequest { meta: None, case_id: id.clone(), print }).await.unwrap();
+    officer.call(renamed).await.unwrap();
+    assert!(refund(&officer, &id).await.unwrap().contains("КВ-7"));
+}

@@ -349,3 +349,27 @@ async fn rules_across_cases_hold_at_every_entrance() {
     a_reused_id_changes_nothing_and_a_retry_gets_the_first_reply(&cluster).await;
     a_payment_is_exported_only_to_its_payer(&cluster).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_original_that_comes_back_after_a_withdrawal_goes_to_the_case_that_needs_it() {
+    let cluster = Cluster::start(1).await;
+    queue::wait_level(&cluster).await;
+    let officer = cluster.officer();
+    let [first, second] = batch(&cluster, &officer, 1).await;
+    officer.step(&first, Step::SendToAuthority(Default::default())).await.unwrap();
+    officer.step(&first, withdraw()).await.unwrap();
+    let moved = |id: &str, to: PaperHolder| v1::MovePapersRequest {
+        case_id: id.into(),
+        papers: vec![1],
+        to: to.into(),
+        note: "Заявитель".into(),
+        ..Default::default()
+    };
+    officer.call(moved(&first, PaperHolder::Centre)).await.unwrap();
+    assert_eq!(why(officer.call(moved(&first, PaperHolder::Recipient)).await), "PAPER_CONFLICT");
+
+    officer.call(moved(&second, PaperHolder::Centre)).await.unwrap();
+    let (holder, is_listed, _) = papers_and_notices(&officer, &first).await;
+    assert_eq!((holder, is_listed), (PaperHolder::Case, false));
+    assert_eq!(papers_and_notices(&officer, &second).await.0, PaperHolder::Centre);
+}

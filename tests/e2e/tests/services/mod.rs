@@ -16,6 +16,7 @@ mod parties;
 mod queue;
 mod receptions;
 mod search;
+mod shares;
 mod take_back;
 mod work;
 mod workstations;

@@ -1,6 +1,6 @@
 //! Receptions through the pages: a month of them, the move of a blocked case, and the slip for the rest of a fee.
 
-use super::migration::oknoctl;
+use super::{entrances::put, migration::oknoctl};
 use crate::support::sale;
 use okno_client::v1::{self, CaseState, advance_case_request::Step};
 use okno_e2e::{
@@ -282,4 +282,36 @@ async fn a_charges_payment_document_counts_the_payment_recorded_under_its_uin() 
             other => panic!("{other:?}"),
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_slip_has_todays_account_and_a_payment_outlives_its_fee() {
+    let (cluster, clerk) = centre().await;
+    let (admin, officer) = (cluster.admin(), cluster.officer());
+    let plain = sale::plain(&admin, SERVICE, v1::Route::Authority).await;
+    let publish = async |payee: Option<v1::FeePayee>| {
+        let fee = payee.map(|payee| v1::Fee {
+            name: plain.name.clone(),
+            kopecks: 100,
+            payee: Some(payee),
+            ..Default::default()
+        });
+        sale::publish(&admin, v1::Service { fee, ..plain.clone() }, String::new()).await;
+    };
+    let open = async |visitor| {
+        let open = v1::OpenCaseRequest { service: SERVICE.into(), ..desk::open(OFFICE, visitor) };
+        officer.call(open).await.unwrap().case_id
+    };
+    publish(Some(sale::payee())).await;
+    let (unpaid, paid) = (open(1).await, open(2).await);
+    officer.step(&unpaid, Step::Accept(Default::default())).await.unwrap();
+    officer.call(put(&paid, "КВ-1", 100)).await.unwrap();
+    publish(Some(v1::FeePayee { bank: "Новый банк".into(), ..sale::payee() })).await;
+    assert!(sale::printed(&officer, &unpaid, "fee").await.sheet.contains("Новый банк"));
+
+    publish(None).await;
+    officer.step(&paid, Step::Accept(Default::default())).await.unwrap();
+    let page = clerk.send(Request::get(&format!("/cases/{paid}"))).await;
+    submit(&clerk, &page, &format!("/cases/{paid}/fee"), &[("reference", "КВ-2")]).await;
+    assert!(sale::printed(&officer, &paid, "refund").await.sheet.contains("КВ-2"));
 }

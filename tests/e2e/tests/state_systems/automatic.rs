@@ -1,25 +1,30 @@
 //! Services whose result is an authority's answer or file (R-C11, R-C17).
 
+use crate::support::region::{Region, message};
 use okno_client::v1::{self, CaseState, advance_case_request::Step};
 use okno_e2e::{
     channel,
     cluster::Cluster,
     desk::{self, Desk},
     eventually,
-    people::QUIET_OFFICE,
+    people::{self, QUIET_OFFICE},
+    receipts,
     rig::{ANSWERED_WITHIN, Rig},
     signer::sign,
 };
 use std::time::{Duration, Instant};
 
-async fn apply(portal: &Desk, visitor: u32, number: &str) -> String {
-    let application = v1::OpenCaseRequest {
+fn extract(visitor: u32, number: &str) -> v1::OpenCaseRequest {
+    v1::OpenCaseRequest {
         service: "fns.register-extract.electronic".into(),
         answers_json: format!(r#"{{"subject_number":"{number}"}}"#),
         ..desk::open(QUIET_OFFICE, visitor)
-    };
+    }
+}
+
+async fn apply(portal: &Desk, visitor: u32, number: &str) -> String {
     let request = v1::SubmitApplicationRequest {
-        application: Some(application),
+        application: Some(extract(visitor, number)),
         key: visitor.to_string(),
         ..Default::default()
     };
@@ -102,6 +107,41 @@ async fn only_a_positive_answer_becomes_a_signed_result_without_an_officer() {
             (state, 0)
         );
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_request_makes_a_new_result_after_a_download_is_revoked() {
+    const PHONE: &str = "9000000007";
+    let cluster = Cluster::prepare(1);
+    let mut rig = Rig::prepare(&cluster, &[]).await;
+    let region = Region::start_on(cluster).await;
+    let cluster = &region.cluster;
+    rig.connect(cluster).await;
+    let (officer, pages) = (cluster.officer(), cluster.desk("web", "pages"));
+    let contact = Some(v1::Contact { phone: PHONE.into(), ..Default::default() });
+    let kind = Some(v1::applicant::Kind::Person(v1::Person { contact, ..people::person(1) }));
+    let application = Some(v1::OpenCaseRequest {
+        applicants: vec![v1::Applicant { kind, ..Default::default() }],
+        ..extract(1, "1020000000008")
+    });
+    let order = v1::SubmitApplicationRequest { application, key: "1".into(), ..Default::default() };
+    let id = cluster.desk("portal", "region").call(order).await.unwrap().case_id;
+    let receipt = receipts::receipt(&reaches(&officer, &id, CaseState::ReadyForIssue).await);
+
+    let send = v1::SendResultCodeRequest { meta: None, receipt: receipt.clone(), phone: PHONE.into() };
+    pages.call(send.clone()).await.unwrap();
+    let code = message(&region, PHONE, "код подтверждения ").await.chars().take(6).collect();
+    pages.call(v1::DownloadResultRequest { meta: None, receipt, phone: PHONE.into(), code }).await.unwrap();
+    let revoke =
+        v1::RevokeStepRequest {
+            case_id: id.clone(), reason: "Чужой номер".into(), ..Default::default()
+        };
+    cluster.desk_with(&channel::issue(cluster, "operator", people::HEAD)).call(revoke).await.unwrap();
+    assert_eq!(pages.call(send.clone()).await.unwrap_err().reason(), "RESULT_NOT_ELECTRONIC");
+
+    let requests = vec![v1::KindRequest { again: 1, ..Default::default() }];
+    officer.call(v1::AskKindsRequest { case_id: id.clone(), requests, ..Default::default() }).await.unwrap();
+    eventually("a result to download", ANSWERED_WITHIN, async || pages.call(send.clone()).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

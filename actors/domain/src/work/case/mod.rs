@@ -224,10 +224,7 @@ impl Case {
                     .missing_work_rows(context.level)
                     .into_iter()
                     .chain(self.missing_search_rows(context.level))
-                    .chain(
-                        self.relist(context)
-                            .filter(|_| self.lacks_delivery_list(context.dated(), context.level)),
-                    )
+                    .chain(self.relist(context).filter(|_| self.lacks_list(context.dated(), context.level)))
                     .collect();
                 Ok(self.with_upgrade(decide::done(events, Reply::None), context))
             }

@@ -46,7 +46,7 @@ impl<E: Entity> Stored<E> {
     }
 
     /// Folds and stores a decision's events, and checks the invariants.
-    pub(super) fn commit(&mut self, id: &str, events: &[E::Event], meta: &EventMeta) {
+    pub fn commit(&mut self, id: &str, events: &[E::Event], meta: &EventMeta) {
         let mut touched = Vec::new();
         let mut encoded = Vec::new();
         for event in events {

@@ -15,7 +15,9 @@ pub fn written(kopecks: u64) -> String {
 pub fn fee(case: &Case, catalogue: Dated<'_>) -> data::Fee {
     let balance = case.balance(catalogue);
     let if_any = |kopecks: u64| if kopecks == 0 { String::new() } else { written(kopecks) };
+    let total: u64 = case.payments().iter().map(|one| one.total.max(one.share)).sum();
     let payments = data::Fee {
+        total: if total > balance.paid - balance.disputed { written(total) } else { String::new() },
         paid: if_any(balance.paid - balance.disputed),
         refundable: if_any(balance.refundable),
         reference: case.head().fee.as_ref().map(|record| record.reference.clone()).unwrap_or_default(),
@@ -25,7 +27,7 @@ pub fn fee(case: &Case, catalogue: Dated<'_>) -> data::Fee {
     let listed = case.service(catalogue).and_then(|service| service.details.fee.as_ref());
     let Some((listed, due)) = listed.zip(case.fee(catalogue)) else { return payments };
     let exemption = listed.exemptions.iter().find(|exemption| exemption.code == due.exemption);
-    let payee = listed.payee.clone().unwrap_or_default();
+    let payee = case.payee(catalogue).cloned().unwrap_or_default();
     let account = payment::Account {
         name: &payee.name,
         number: &payee.account,
@@ -42,7 +44,7 @@ pub fn fee(case: &Case, catalogue: Dated<'_>) -> data::Fee {
         ("CBC", payee.kbk.as_str()),
         ("OKTMO", payee.oktmo.as_str()),
     ];
-    let code = if listed.payee.is_some() { payment::line(account, &further) } else { String::new() };
+    let code = if case.payee(catalogue).is_some() { payment::line(account, &further) } else { String::new() };
     data::Fee {
         purpose: listed.name.ru.clone(),
         amount: if due.status == FeeStatus::Unassessed {

@@ -103,7 +103,12 @@ fn dispute(signed: &SignedIn, case: &v1::Case, dispute: &v1::PaymentDispute) -> 
 }
 
 pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Markup {
-    let (l, Some(fee)) = (signed.l, &case.fee) else { return html! {} };
+    // A payment may be older than the edition that made the service free.
+    let free = v1::CaseFee { status: FeeStatus::Exempt.into(), ..Default::default() };
+    let has_payments = case.ledger.as_ref().is_some_and(|ledger| !ledger.payments.is_empty());
+    let (l, Some(fee)) = (signed.l, case.fee.as_ref().or(has_payments.then_some(&free))) else {
+        return html! {};
+    };
     let exemptions = catalogue.service.fee.iter().flat_map(|fee| &fee.exemptions);
     let exemptions: Vec<_> =
         exemptions.map(|one| (one.code.as_str(), catalogue.text(one.name.as_ref()))).collect();
@@ -154,7 +159,7 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Mar
                 @let label = format!("{} {print}", l.t("Не подано или отклонено: отменить возврат, бланк №", "Not filed, or rejected: cancel the refund of form"));
                 (action_form(&format!("/cases/{}/fee/cancel-refund", case.case_id), &label, "", "small", html! { input type="hidden" name="print" value=(print); }))
             }
-            @if has_ledger || is_open && ledger.payments.is_empty() { (payment_form(signed, case, (ledger.payments.len(), &v1::CasePayment::default()), &terms)) }
+            @if case.fee.is_some() && (has_ledger || is_open && ledger.payments.is_empty()) { (payment_form(signed, case, (ledger.payments.len(), &v1::CasePayment::default()), &terms)) }
             @for numbered in ledger.payments.iter().enumerate().filter(|_| is_open || has_ledger) { (payment_form(signed, case, numbered, &terms)) }
         }
     }

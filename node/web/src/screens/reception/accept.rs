@@ -4,6 +4,7 @@
 use super::{
     draft::{ISSUING_OFFICE, Reception, StepForm},
     exchange::{self, Exchange},
+    fee::Payment,
     opening::{self, Contents},
     parking, parties,
     scans::Scans,
@@ -115,7 +116,13 @@ pub async fn accept(mut reception: Reception, Form(sent): Form<StepForm>) -> Pag
     };
     let first = stored[0].case_id.clone();
     if !is_refusal && stored[0].state() == CaseState::Draft {
-        // The submission may have found a new warning.
+        // The submission may have found that less is paid than the page has shown.
+        let unpaid = |payment: Option<&Payment>| payment.map_or(0, Payment::unpaid);
+        let counted = Payment::of(reception.paying(), &contents.chosen.service, &reception.fields);
+        if unpaid(counted.as_ref()) > unpaid(contents.payment.as_ref()) {
+            return Ok(reception.redirect("check"));
+        }
+        // It may also have found a new warning.
         if !reception.signed.visit.app.settings.accept_unacknowledged
             && !Warnings::of(&reception, &contents).await?.is_acknowledged(&sent.fields)
         {

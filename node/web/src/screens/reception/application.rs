@@ -3,11 +3,12 @@
 //! The draft holds the answers as typed (`answers`, in JSON), with the service (`answers_of`) and the edition
 //! (`edition`) whose form was shown. If another edition is in force, the answers are carried over to its form.
 //! `answers_filled` holds the applicant's details at that time, so that a corrected detail reaches its answer.
+//! `answers_for` holds digests of the parties at that time, so that one person's answers are not printed for another.
 
 use super::{
     batch,
     draft::{Reception, StepForm},
-    lookup, people,
+    lookup, parties, people,
     service::{self, Chosen},
     visits,
 };
@@ -19,6 +20,28 @@ use std::collections::BTreeMap;
 
 /// The draft's field that is set while its answers may be about a party that a colleague has replaced.
 pub const UNCONFIRMED: &str = "answers_unconfirmed";
+
+/// Returns the digests of each party's name and of its document, or its ИНН if it is an organisation.
+pub fn identities(draft: &Fields) -> Vec<[String; 2]> {
+    let identity = |party: &Fields| {
+        let number = if people::kind(party) == "legal_entity" { "inn" } else { "document" };
+        [people::name(party), party.get(number).replace(' ', "")].map(forms::digest)
+    };
+    parties::all(draft).iter().map(identity).collect()
+}
+
+/// Compares two [`identities`]. A party that keeps its name or its document was only corrected.
+pub fn is_same_party(one: &[String; 2], other: &[String; 2]) -> bool {
+    one[0] == other[0] || one[1] == other[1]
+}
+
+/// Returns true if the answers may be about a party that has left.
+pub fn is_unconfirmed(draft: &Fields) -> bool {
+    // A draft of the previous release has no digests.
+    let before: Vec<[String; 2]> = serde_json::from_str(draft.get("answers_for")).unwrap_or_default();
+    let now = identities(draft);
+    draft.has(UNCONFIRMED) || before.iter().any(|party| !now.iter().any(|one| is_same_party(one, party)))
+}
 
 /// Returns the answers that were typed for this service, if any.
 pub fn typed(draft: &Fields, service: &v1::Service) -> Option<Answers> {
@@ -63,7 +86,7 @@ pub fn valid(draft: &Fields, service: &v1::Service, form: &Form) -> Option<Answe
         return Some(Answers::new());
     }
     let answers =
-        typed(draft, service).filter(|_| edition(draft) == service.edition && !draft.has(UNCONFIRMED))?;
+        typed(draft, service).filter(|_| edition(draft) == service.edition && !is_unconfirmed(draft))?;
     let checked = validate(form, &corrected(draft, form, answers));
     checked.problems.is_empty().then_some(checked.answers)
 }
@@ -91,6 +114,7 @@ pub async fn changes(reception: &Reception, posted: &Fields) -> PageResult<(Fiel
     changes.set("answers", Value::Object(answers).to_string());
     changes
         .set("answers_filled", serde_json::to_string(&from_applicant(&reception.fields)).unwrap_or_default());
+    changes.set("answers_for", serde_json::to_string(&identities(&reception.fields)).unwrap_or_default());
     Ok((changes, pressed))
 }
 

@@ -95,7 +95,7 @@ async fn page(reception: &Reception, printed: Markup) -> PageResult {
                             None if application::is_outdated(draft, service) => p.note role="status" {
                                 (l.t("Вышла новая редакция услуги: проверьте заявление.", "A new edition of the service came out: check the application."))
                             },
-                            None if draft.has(application::UNCONFIRMED) => p.note role="status" {
+                            None if application::is_unconfirmed(draft) => p.note role="status" {
                                 (l.t("Участник сменился: проверьте ответы в заявлении.", "A party has changed: check the application's answers."))
                             },
                             None => p.note role="status" { (l.t("Заявление заполнено не до конца.", "The application is not complete.")) },

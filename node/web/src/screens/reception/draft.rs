@@ -15,7 +15,7 @@ use sha2::{Digest, Sha256};
 use std::sync::Arc;
 
 /// The draft's bookkeeping fields, which a form cannot overwrite.
-const RESERVED: [&str; 12] = [
+const RESERVED: [&str; 15] = [
     "asked_for",
     "base",
     "turn",
@@ -28,6 +28,9 @@ const RESERVED: [&str; 12] = [
     "fee_slip",
     "scans",
     following::NOTE,
+    super::fee::EXEMPTION_FOR,
+    super::shares::CARRIED,
+    super::shares::DROPPED,
 ];
 
 fn is_reserved(name: &str) -> bool {
@@ -103,6 +106,7 @@ where
             Query::<DraftQuery>::try_from_uri(&parts.uri).map(|Query(query)| query.of).unwrap_or_default();
         let mut reception = Self::open(signed, of).await.map_err(AuthRejection::Error)?;
         following::follow(&mut reception).await.map_err(AuthRejection::Error)?;
+        super::fee::follow_payer(&mut reception).await.map_err(AuthRejection::Error)?;
         Ok(reception)
     }
 }
@@ -235,7 +239,9 @@ impl Reception {
     /// issuing office, which is chosen on the page that carries the digest and is submitted with it.
     pub fn revision(&self) -> String {
         let mut reviewed = self.stored.clone();
-        reviewed.retain(|name, _| name != ISSUING_OFFICE && name != "key" && !is_reserved(name));
+        // A page of the previous release has a revision without `answers_for`.
+        reviewed
+            .retain(|name, _| ![ISSUING_OFFICE, "key", "answers_for"].contains(&name) && !is_reserved(name));
         hex::encode(&Sha256::digest(reviewed.text())[..8])
     }
 

@@ -4,12 +4,13 @@
 //! and asking GIS GMP need a case, so they submit the draft.
 
 use super::{
-    batch,
+    application, batch,
     draft::{Reception, StepForm},
     following::{Note, Snapshot},
     opening::{self, Contents},
     people::FieldErrors,
-    service,
+    service::{self, Chosen},
+    shares::{self, Carried},
 };
 use crate::{
     prelude::*,
@@ -23,6 +24,8 @@ use okno_client::money;
 const PAYMENTS_KIND: &str = "gmp.payments-by-payer";
 /// The number from which [`forms::meta`] derives the request id of a button's own call.
 const BUTTON_CALL: u32 = 994;
+/// The draft's field that holds an exemption's code with the digests of the payer for whom it was chosen.
+pub const EXEMPTION_FOR: &str = "fee_exemption_for";
 
 /// What a draft says about the fee. A payment with errors is left out.
 #[derive(Debug, Default)]
@@ -39,6 +42,8 @@ pub struct Payment {
     pub assessed: Option<u64>,
     /// True if the flat sum does not apply, and no other is typed.
     pub is_unassessed: bool,
+    /// True until a submission has counted the money of the annulled case that the reception continues.
+    pub awaits_move: bool,
     pub errors: FieldErrors,
 }
 
@@ -50,7 +55,9 @@ impl Payment {
         let assessed = fee.assessed_above.and(kopecks(draft.get("fee_assessed"))).filter(|sum| *sum > 0);
         let full = assessed.unwrap_or(fee.kopecks);
         let mut payment = Self {
-            other: Note::of(draft).other_kopecks(),
+            other: Note::of(draft).other_kopecks()
+                + Carried::of(draft).kopecks_beside(draft.get("fee_reference")),
+            awaits_move: !draft.has("opened") && draft.has(super::moving::COPIED_FROM),
             assessed,
             is_unassessed: fee.assessed_above.is_some()
                 && full == 0
@@ -62,8 +69,7 @@ impl Payment {
         let (reference, typed) =
             (okno_application::typed::normalise(draft.get("fee_reference")), draft.get("fee_paid"));
         // Nobody knows what a visitor has paid before a move has been counted.
-        let is_known =
-            !payment.is_unassessed && (draft.has("opened") || !draft.has(super::moving::COPIED_FROM));
+        let is_known = !payment.is_unassessed && !payment.awaits_move;
         let usual =
             draft.get("fee_slip").parse().ok().or(Some(payment.unpaid()).filter(|sum| is_known && *sum > 0));
         let (name, error) = match if typed.is_empty() { usual } else { kopecks(typed) } {
@@ -116,13 +122,12 @@ impl Payment {
         self.due.saturating_sub(self.paid.saturating_add(self.other))
     }
 
-    /// Returns the record for case `n` of `count`. The first case takes what is paid beyond the sum due.
-    pub fn record(&self, n: usize, count: usize) -> v1::RecordFeeRequest {
-        let share = self.paid.min(self.due.saturating_sub(self.other)) / count as u64;
+    /// Returns the record for case `n` of those that have these unpaid `rests` without this payment.
+    pub fn record(&self, n: usize, rests: &[u64]) -> v1::RecordFeeRequest {
         v1::RecordFeeRequest {
             exemption: self.exemption.clone(),
             reference: self.reference.clone(),
-            paid_kopecks: if n == 0 { self.paid - share * (count as u64 - 1) } else { share },
+            paid_kopecks: shares::split(self.paid, rests)[n],
             checked: self.checked,
             ..Default::default()
         }
@@ -167,7 +172,7 @@ pub fn is_same(one: &str, other: &str) -> bool {
 pub struct Paid {
     /// The payment that the reception's fields stand for, with the sum of its shares.
     pub own: Option<v1::CasePayment>,
-    /// The sum of the other payments, without those that another case holds.
+    /// The sum of the other payments, without those that another case holds or that the reception carries.
     pub other: u64,
     /// The reference of a payment that another case holds, or an empty text.
     pub disputed: String,
@@ -175,7 +180,7 @@ pub struct Paid {
 
 impl Paid {
     pub fn of(reception: &Reception, cases: &[v1::Case], reference: &str) -> Self {
-        let mut paid = Self::default();
+        let (mut paid, carried) = (Self::default(), Carried::of(&reception.fields));
         for case in cases {
             for one in payments_of(case) {
                 let is_disputed = case
@@ -189,7 +194,7 @@ impl Paid {
                 if !reception.has_ledgers() || is_same(&one.reference, reference) {
                     let earlier = paid.own.map_or(0, |own| own.paid_kopecks);
                     paid.own = Some(v1::CasePayment { paid_kopecks: earlier + one.paid_kopecks, ..one });
-                } else if !is_disputed {
+                } else if !is_disputed && !carried.has(&one.reference) {
                     paid.other += one.paid_kopecks;
                 }
             }
@@ -198,14 +203,25 @@ impl Paid {
     }
 }
 
-/// Stores the draft's payment in its cases, beside their other payments. `now` is their state, and `note` what the reception has sent.
+/// Stores the draft's payment in its cases, beside their other payments. `now` is their state.
 pub async fn store(
     reception: &mut Reception,
     contents: &Contents,
-    cases: &[&str],
-    (now, note): (&Snapshot, Note),
+    mut now: Snapshot,
     has_other_cases: bool,
 ) -> PageResult<()> {
+    let due = contents.payment.as_ref().map_or(0, |payment| payment.due) / now.cases.len() as u64;
+    let note = Note::of(&reception.fields);
+    let is_own = |reference: &str| is_same(reference, note.payment());
+    if shares::is_lopsided(&now.cases, due, is_own) {
+        shares::carry(reception, &now.cases, &[]).await?;
+    }
+    let has_carried = reception.fields.has(shares::CARRIED) && contents.payment.is_some();
+    if has_carried {
+        let typed = contents.payment.as_ref().map_or("", |payment| &payment.reference);
+        shares::place(reception, &now.cases, due, typed).await?;
+        now = Snapshot::read(reception).await?;
+    }
     let (signed, source) = (&reception.signed, reception.fields.get(super::moving::COPIED_FROM).to_owned());
     let stored = Paid::of(reception, &now.cases, note.payment()).own.unwrap_or_default();
     let exemption = now.cases[0].fee.as_ref().map_or("", |fee| &fee.exemption);
@@ -222,17 +238,21 @@ pub async fn store(
             && assessed(payment) == note.assessed();
         let is_blank =
             payment.reference.is_empty() && payment.exemption.is_empty() && payment.assessed.is_none();
-        !is_stored || has_other_cases && !is_blank
+        let is_misplaced = has_other_cases || has_carried || shares::is_lopsided(&now.cases, due, |_| false);
+        !is_stored || is_misplaced && !is_blank
     });
-    if payment.is_none() && source.is_empty() {
+    if payment.is_none() && source.is_empty() && !has_carried {
         return Ok(());
     }
     let mut is_reused = false;
-    for (n, case_id) in cases.iter().map(|id| (*id).to_owned()).enumerate() {
+    let is_replaced =
+        |reference: &str| is_own(reference) || payment.is_some_and(|new| is_same(reference, &new.reference));
+    let rests =
+        Vec::from_iter(now.cases.iter().map(|case| due.saturating_sub(shares::held(case, is_replaced))));
+    for (n, case_id) in now.cases.iter().map(|case| case.case_id.clone()).enumerate() {
         if let Some(payment) = payment {
-            let v1::RecordFeeRequest { reference, paid_kopecks, checked, .. } =
-                payment.record(n, cases.len());
-            let total_kopecks = if cases.len() > 1 { payment.paid } else { 0 };
+            let v1::RecordFeeRequest { reference, paid_kopecks, checked, .. } = payment.record(n, &rests);
+            let total_kopecks = if rests.len() > 1 { payment.paid } else { 0 };
             let request = v1::PutPaymentRequest {
                 meta: None,
                 case_id: case_id.clone(),
@@ -250,7 +270,9 @@ pub async fn store(
                 .await?;
         }
     }
-    let mut marks = Fields::default();
+    let mut marks = Fields::from_iter(has_carried.then_some((shares::CARRIED, "")));
+    // The note counts the carried payments among the others again.
+    reception.fields.merge(marks.clone());
     let note = match payment {
         Some(payment) => {
             // Where the cases store no verdict, only the reply tells.
@@ -273,16 +295,26 @@ pub fn is_reused(draft: &Fields, payment: &Payment) -> bool {
     !reused.is_empty() && (is_same(&payment.reference, reused) || !is_same(Note::of(draft).payment(), reused))
 }
 
-/// Takes the draft's payment out of a case that the reception drops.
-pub async fn release(reception: &Reception, case_id: &str) -> PageResult<()> {
-    let replaces = Note::of(&reception.fields).payment().to_owned();
-    if !replaces.is_empty() && reception.has_ledgers() {
-        reception
-            .signed
-            .call(v1::PutPaymentRequest { case_id: case_id.to_owned(), replaces, ..Default::default() })
-            .await?;
+/// Takes the exemption away once somebody else pays, as a case does.
+pub async fn follow_payer(reception: &mut Reception) -> PageResult<()> {
+    let code = reception.fields.get("fee_exemption").to_owned();
+    if code.is_empty() {
+        return match reception.fields.get(EXEMPTION_FOR) {
+            "" => Ok(()),
+            _ => reception.record([(EXEMPTION_FOR, String::new())]).await,
+        };
     }
-    Ok(())
+    let position = Chosen::of(reception).await?.needs.payer;
+    let Some(payer) = application::identities(&reception.fields).into_iter().nth(position) else {
+        return Ok(());
+    };
+    match serde_json::from_str::<(String, [String; 2])>(reception.fields.get(EXEMPTION_FOR)) {
+        Ok((own, before)) if own == code && application::is_same_party(&before, &payer) => Ok(()),
+        Ok((own, _)) if own == code => {
+            reception.record(["fee_exemption", EXEMPTION_FOR].map(|name| (name, String::new()))).await
+        }
+        _ => reception.record([(EXEMPTION_FOR, serde_json::json!([code, payer]).to_string())]).await,
+    }
 }
 
 /// Writes out the sum of a posted payment that has none, so that it does not follow a later change of the fee.
@@ -335,7 +367,7 @@ pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Mark
                 0 if fee.assessed_above.is_some() => (l.t("зависит от стоимости", "it depends on the value")),
                 full => (roubles(full * batch::count(draft, service))),
             } }
-            @if payment.other > 0 { p { (l.t("Уже зачтено: ", "Counted already: ")) (roubles(payment.other)) } }
+            (counted(l, &payment))
             @if fee.assessed_above.is_some() {
                 details open[fee.kopecks == 0 || draft.has("fee_assessed")] {
                     summary { (l.t("Пошлину считают от стоимости", "The fee depends on the value")) }
@@ -362,7 +394,7 @@ pub fn summary(reception: &Reception, fee: &v1::Fee, payment: &Payment) -> Marku
     let l = reception.l;
     html! {
         p { (service::text(l, fee.name.as_ref())) ": " strong { @if payment.is_unassessed { (l.t("не рассчитана", "not calculated")) } @else { (roubles(payment.due)) } } }
-        @if payment.other > 0 { p { (l.t("Уже зачтено: ", "Counted already: ")) (roubles(payment.other)) } }
+        (counted(l, payment))
         @if let Some(exemption) = fee.exemptions.iter().find(|one| one.code == payment.exemption) {
             p { (l.t("Льгота: ", "Exemption: ")) (service::text(l, exemption.name.as_ref())) }
         }
@@ -373,8 +405,21 @@ pub fn summary(reception: &Reception, fee: &v1::Fee, payment: &Payment) -> Marku
             (offline_note(reception))
         }
         @if payment.errors.is_empty() && (payment.unpaid() > 0 || payment.is_unassessed) {
-            @if payment.paid == 0 { p.note role="status" { (l.t("Оплата не подтверждена.", "The payment is not confirmed.")) } }
+            @if payment.paid == 0 && !payment.awaits_move { p.note role="status" { (l.t("Оплата не подтверждена.", "The payment is not confirmed.")) } }
             p { a.button.second href=(reception.path("fee")) { (l.t("Оформить оплату или льготу", "Record the payment or an exemption")) } }
+        }
+    }
+}
+
+/// Renders what counts beside the typed payment.
+fn counted(l: Language, payment: &Payment) -> Markup {
+    html! {
+        @if payment.other > 0 { p { (l.t("Уже зачтено: ", "Counted already: ")) (roubles(payment.other)) } }
+        @if payment.awaits_move {
+            p.note role="status" { (l.t(
+                "Оплата аннулированного дела ещё не учтена. Нажмите «Дальше» на шаге «Документы»: тогда станет видно, нужна ли доплата.",
+                "The annulled case's payment is not counted yet. Press Next at the documents, and you will see whether more is due.",
+            )) }
         }
     }
 }
@@ -513,11 +558,16 @@ pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageR
     };
     match sent.go.as_str() {
         "print" => {
+            let now = Snapshot::read(&reception).await?;
+            let is_unpaid = |case: &&v1::Case| case.obligations.iter().any(|owed| owed.unpaid_kopecks > 0);
+            let unpaid = Vec::from_iter(now.cases.iter().filter(is_unpaid).map(|case| case.case_id.clone()));
+            // If nothing is unpaid, the refusal of the print says why.
+            let cases = if unpaid.is_empty() { cases } else { unpaid };
             let (slips, notes) = prints::together(&reception.signed, &cases, &["fee"]).await?;
             // The typed payment is in the cases now, and the fields are free for the one by this slip.
             let note = Note::of(&reception.fields);
             let note = note.clone().with_payment("", note.assessed());
-            let mut marks = Snapshot::read(&reception).await?.noted(&reception, note);
+            let mut marks = now.noted(&reception, note);
             let mut draft = reception.fields.clone();
             // Below the level of ledgers, the fields are the case's only payment.
             if reception.has_ledgers() {
@@ -576,6 +626,9 @@ mod tests {
     #[test]
     fn a_batch_shares_one_payment() {
         let payment = payment(&[(batch::OBJECTS, "a;b"), ("fee_reference", "77"), ("fee_paid", "6001")]);
-        assert_eq!([0, 1, 2].map(|n| payment.record(n, 3).paid_kopecks), [200_100, 200_000, 200_000]);
+        assert_eq!(
+            [0, 1, 2].map(|n| payment.record(n, &[200_000; 3]).paid_kopecks),
+            [200_100, 200_000, 200_000]
+        );
     }
 }

@@ -74,6 +74,17 @@ impl Note {
         self
     }
 
+    #[must_use]
+    pub fn with_other(mut self, kopecks: u64) -> Self {
+        self.0.put("other", &kopecks.to_string());
+        self
+    }
+
+    /// Returns the draft's field that holds this note.
+    pub fn fields(&self) -> Fields {
+        Fields::from_iter([(NOTE, String::from_utf8_lossy(&self.0.compact()))])
+    }
+
     /// Returns the note for documents that came from these checklist rows.
     #[must_use]
     pub fn with_rows(mut self, numbers: &[u32], rows: &[String]) -> Self {
@@ -108,7 +119,7 @@ fn changed_at(case: &v1::Case) -> String {
     case.changed_at.map(|time| format!("{}.{}", time.seconds, time.nanos)).unwrap_or_default()
 }
 
-fn party_fields(applicants: &[v1::Applicant]) -> Fields {
+pub fn party_fields(applicants: &[v1::Applicant]) -> Fields {
     let mut fields = Fields::from_iter([("parties", applicants.len().to_string())]);
     for (n, party) in applicants.iter().enumerate() {
         fields.merge(people::write(party).under(&parties::prefix(n)));
@@ -202,7 +213,7 @@ impl Snapshot {
         note.0.put("office", &self.cases[0].office);
         note.0.put("changed_at", &changed_at(&self.cases[0]));
         let mut fields = Fields::from_iter(EARLIER.map(|name| (name, "")));
-        fields.set(NOTE, String::from_utf8_lossy(&note.0.compact()));
+        fields.merge(note.fields());
         if reception.signed.has_level(crate::visit::CLAIMS_LEVEL) && !reception.signed.visit.is_offline() {
             fields.set("fee_reused", paid.disputed);
         }
@@ -217,13 +228,7 @@ pub async fn follow(reception: &mut Reception) -> PageResult<()> {
         "" => return Ok(()),
         id => match visits::case(&reception.signed, id).await {
             // No submission reaches such a case either, and the clerk must still be able to break the reception off.
-            Err(error)
-                if [reason::CASE_UNKNOWN, reason::RECORD_ERASED, reason::LINE_NEEDED]
-                    .iter()
-                    .any(|own| error.is(own)) =>
-            {
-                return Ok(());
-            }
+            Err(error) if visits::is_out_of_reach(&error) => return Ok(()),
             found => found?,
         },
     };
@@ -238,6 +243,8 @@ pub async fn follow(reception: &mut Reception) -> PageResult<()> {
         let chosen = Chosen::of(reception).await?;
         let answers = application::valid(&draft, &chosen.service, &chosen.form);
         take_fields(reception, &mut draft, &note, &stated, &changed, &chosen.service);
+        // The case has judged whose exemption it has.
+        draft.put(fee::EXEMPTION_FOR, "");
         take_answers(&mut draft, answers, &now, &changed, &chosen.service);
         lookup::fill_blanks(&mut draft, &reception.fields, &chosen.service, &chosen.form);
         take_documents(reception, &mut draft, &mut note, &now, &changed, &chosen.service).await?;
@@ -278,7 +285,7 @@ pub async fn expect_further_unchanged(reception: &mut Reception) -> PageResult<(
     if numbers.is_empty() {
         return Ok(());
     }
-    reception.record([(NOTE, String::from_utf8_lossy(&note.0.compact()).into_owned())]).await?;
+    reception.record_fields(note.fields()).await?;
     let (l, numbers) = (reception.l, numbers.join(", "));
     let advice = l.t(
         "Посмотрите, что изменилось, и внесите то же в этот приём: при повторе он заменит эти изменения своими данными.",

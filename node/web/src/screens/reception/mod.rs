@@ -45,6 +45,7 @@ mod receipt;
 mod scans;
 pub mod search;
 pub mod service;
+mod shares;
 mod variants;
 pub mod visits;
 mod warnings;

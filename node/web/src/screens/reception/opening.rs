@@ -12,7 +12,7 @@ use super::{
     parties, people,
     scans::Scans,
     service::Chosen,
-    visits,
+    shares, visits,
 };
 use crate::prelude::*;
 use okno_application::Answers;
@@ -108,7 +108,7 @@ async fn submit(
                 .payment
                 .as_ref()
                 .filter(|_| !reception.has_ledgers())
-                .map(|payment| payment.record(n, count)),
+                .map(|payment| payment.record(n, &vec![payment.due / count as u64; count])),
             key: format!("{key}{}", object.map(|object| hex::encode(&object[..8])).unwrap_or_default()),
             // A draft of the previous release has its case, but no key.
             case_id: if key.is_empty() { reception.fields.get("opened") } else { "" }.to_owned(),
@@ -169,11 +169,10 @@ pub async fn store(
         .with_rows(&stored[0].document_numbers, &contents.rows)
         .with_further(reception, &now)
         .await?;
-    now.noted(reception, note.clone()).iter().for_each(|(name, text)| marks.set(name, text));
+    now.noted(reception, note).iter().for_each(|(name, text)| marks.set(name, text));
     reception.record_fields(marks).await?;
     if reception.has_ledgers() && stored.iter().all(|one| one.state() == CaseState::Draft) {
-        let ids = Vec::from_iter(stored.iter().map(|one| one.case_id.as_str()));
-        fee::store(reception, contents, &ids, (&now, note), has_other_cases).await?;
+        fee::store(reception, contents, now, has_other_cases).await?;
     }
     Ok(stored)
 }
@@ -183,21 +182,31 @@ pub fn is_own(draft: &Fields, id: &str) -> bool {
     has(draft.get("opened_all"), id) || draft.get("opened") == id
 }
 
-/// Withdraws the reception's draft cases that are not in the list `kept`. If the reception `goes_on`, it takes its payment along.
-async fn withdraw_except(reception: &Reception, kept: &str, goes_on: bool) -> PageResult<()> {
+/// Withdraws the reception's draft cases that are not in the list `kept`. If the reception `goes_on`, it takes their payments along.
+async fn withdraw_except(reception: &mut Reception, kept: &str, goes_on: bool) -> PageResult<()> {
     let all = ["opened_all", "opened"]
         .map(|name| reception.fields.get(name))
         .into_iter()
         .find(|ids| !ids.is_empty());
-    for case_id in all.unwrap_or_default().split_whitespace().filter(|id| !has(kept, id)) {
-        let case = visits::case(&reception.signed, case_id).await?;
-        if goes_on && case.number.is_empty() {
-            fee::release(reception, case_id).await?;
-        }
+    let all = all.unwrap_or_default().to_owned();
+    let dropped = Vec::from_iter(all.split_whitespace().filter(|id| !has(kept, id)));
+    if dropped.is_empty() {
+        return Ok(());
+    }
+    let mut cases = Vec::new();
+    for id in all.split_whitespace() {
+        cases.push(visits::case(&reception.signed, id).await?);
+    }
+    // A case that has been accepted keeps its money.
+    cases.retain(|case| case.number.is_empty() || case.state() == CaseState::Draft);
+    if goes_on && reception.has_ledgers() {
+        shares::carry(reception, &cases, &dropped).await?;
+    }
+    for case in cases.iter().filter(|case| dropped.contains(&case.case_id.as_str())) {
         if case.state() == CaseState::Draft {
             let step =
                 Some(Step::Withdraw(v1::WithdrawStep { reason: "Приём прерван".to_owned() }));
-            let advance = Some(v1::AdvanceCaseRequest { meta: None, case_id: case_id.to_owned(), step });
+            let advance = Some(v1::AdvanceCaseRequest { meta: None, case_id: case.case_id.clone(), step });
             crate::screens::cases::take_step(
                 &reception.signed,
                 v1::TakeStepRequest { advance, ..Default::default() },

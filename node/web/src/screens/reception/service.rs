@@ -406,6 +406,7 @@ pub async fn choose(mut reception: Reception, Form(form): Form<StepForm>) -> Pag
     if code != reception.fields.get("service") {
         // A case cannot change its service, and an exemption belongs to one fee.
         opening::withdraw(&mut reception, true).await?;
+        super::shares::keep_for(&mut reception, &service).await?;
         fields = moving::documents(&reception, &service).await?;
         fields.set("key", forms::new_id());
         fields.set("fee_exemption", "");

@@ -44,6 +44,11 @@ pub async fn case(signed: &SignedIn, id: &str) -> PageResult<v1::Case> {
     Ok(signed.call(request).await?.case.unwrap_or_default())
 }
 
+/// Returns true if [`case`] has failed because the case is erased, or not in this office.
+pub fn is_out_of_reach(error: &PageError) -> bool {
+    [reason::CASE_UNKNOWN, reason::RECORD_ERASED, reason::LINE_NEEDED].iter().any(|own| error.is(own))
+}
+
 /// Returns true if a case in this state is still open, so that a second case for the same person may be a
 /// mistake.
 pub fn is_open(state: CaseState) -> bool {

@@ -204,9 +204,10 @@ pub async fn notes(reception: &Reception, contents: &Contents, is_immediate: boo
             }
         } }
         @if !missing.is_empty() { p.note role="status" { (l.t("Не принесли: ", "Missing: ")) (missing.join(", ")) } }
-        @if let Some(payment) = contents.payment.as_ref().filter(|payment| payment.unpaid() > 0 && payment.reference.is_empty()) {
+        @if let Some(payment) = contents.payment.as_ref().filter(|payment| payment.unpaid() > 0 && payment.reference.is_empty() && !payment.awaits_move) {
             p.note role="status" { (l.t("Не оплачено: ", "Not paid: ")) (labels::roubles(payment.unpaid())) }
         }
+        (super::shares::left_behind(reception).await?)
         @if !is_immediate && !parties.iter().any(|party| party.has("phone") || party.has("rep_phone")) {
             p.note role="status" { (l.t("Нет телефона: сообщить о готовности будет некуда.", "No telephone: nobody can be told when the result is ready.")) }
         }

@@ -66,8 +66,7 @@ impl Case {
 
     /// Refuses a payment slip unless the fee is due and its bank details are known.
     pub fn expect_payable(&self, catalogue: Dated<'_>) -> Result<(), Refusal> {
-        let listed = self.service(catalogue).and_then(|service| service.details.fee.as_ref());
-        let Some((listed, fee)) = listed.zip(self.fee(catalogue)) else {
+        let Some(fee) = self.fee(catalogue) else {
             return Err(not_due("Эта услуга бесплатна", "a service with a fee"));
         };
         Err(match fee.status {
@@ -82,7 +81,7 @@ impl Case {
             FeeStatus::Due | FeeStatus::Unknown if self.is_withdrawn() => {
                 not_due("Дело прекращено, платить не нужно", "a case that is not withdrawn")
             }
-            FeeStatus::Due | FeeStatus::Unknown if listed.payee.is_none() => not_due(
+            FeeStatus::Due | FeeStatus::Unknown if self.payee(catalogue).is_none() => not_due(
                 "У услуги не указаны банковские реквизиты, поэтому квитанцию напечатать нельзя. Сообщите методологу",
                 "a service whose fee has bank details",
             ),

@@ -14,7 +14,7 @@ use crate::{
         },
         officer::is_done,
     },
-    catalogue::{Dated, Fee, Service},
+    catalogue::{Dated, Fee, FeePayee, Service},
     entity::{Context, Decision, Refusal},
     limits,
     refusal::{
@@ -151,6 +151,12 @@ impl Case {
             .or_else(earlier)
             .and_then(|service| Some((service, service.details.fee.as_ref()?)))
             .ok_or_else(|| refuse(FEE_NONE))
+    }
+
+    /// Returns the bank details for a payment that is made today. Unlike the sum, they follow the edition in force.
+    pub fn payee<'a>(&self, catalogue: Dated<'a>) -> Option<&'a FeePayee> {
+        let editions = [catalogue.in_force(&self.root.office, &self.root.service), self.service(catalogue)];
+        editions.into_iter().flatten().find_map(|service| service.details.fee.as_ref()?.payee.as_ref())
     }
 
     /// Returns the payment of a record that is too small to replace the others, but covers the unpaid rest or repeats one of them.

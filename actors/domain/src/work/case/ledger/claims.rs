@@ -10,6 +10,7 @@ use super::{
     money::{Payment, changed, sum},
     nothing,
     plans::Plan,
+    receipts::receipts,
 };
 use crate::{
     case::{Case, Event, Reply, State, amend::explained, copies::Audience, printable::not_due},
@@ -203,6 +204,32 @@ impl Case {
         other.is_void() && self.shares_party_with(other)
     }
 
+    /// Returns a time by which the case had this payment.
+    fn recorded_ms(&self, payment: &Payment) -> i64 {
+        match self.claim_on(payment).claimed_ms {
+            // A payment may be recorded after the end, for the sake of its refund.
+            0 => self
+                .refunds()
+                .map(|print| print.stamp.at_ms)
+                .fold(self.ended_ms().unwrap_or(self.root.changed_ms), i64::max),
+            claimed_ms => claimed_ms,
+        }
+    }
+
+    /// Returns the payments of another case that may be this one's `own`. A receipt is not one that was recorded before its date.
+    fn same_in(&self, own: &Payment, other: &Self) -> Vec<Payment> {
+        let (own_receipts, own_ms) = (receipts(&own.reference), self.recorded_ms(own));
+        let is_same = |theirs: &Payment| {
+            let their_ms = other.recorded_ms(theirs);
+            receipts(&theirs.reference).iter().any(|one| {
+                own_receipts.iter().any(|mine| {
+                    mine.is_same(one) && !mine.predates(own_ms, one) && !one.predates(their_ms, mine)
+                })
+            })
+        };
+        other.payments().into_iter().filter(is_same).collect()
+    }
+
     /// Returns how much of a payment this case holds against others. Money whose refund was applied for is gone in any case.
     fn held_of(&self, payment: &Payment, yields: bool, catalogue: Dated<'_>) -> u64 {
         let kept = self.kept_of(payment);
@@ -215,7 +242,7 @@ impl Case {
     fn excess_of(&self, own: &Payment, others: &[Self], catalogue: Dated<'_>) -> u64 {
         let mut named = vec![(self, own.clone())];
         for other in others.iter().filter(|other| other.id != self.id) {
-            named.extend(other.payments().into_iter().filter(|one| one.is_same(own)).map(|one| (other, one)));
+            named.extend(self.same_in(own, other).into_iter().map(|one| (other, one)));
         }
         let held = named[1..].iter().map(|(case, one)| case.held_of(one, false, catalogue));
         let claimed = held.fold(self.kept_of(own), u64::saturating_add);
@@ -229,7 +256,7 @@ impl Case {
         let holders = self.rivals_for(own, others, |other, payment| other.held_of(payment, false, catalogue));
         let (mut excess, mut plan) = (self.excess_of(own, others, catalogue), Plan::new());
         for void in holders.into_iter().filter(|other| self.takes_over(other)) {
-            for theirs in void.payments().into_iter().filter(|one| one.is_same(own)) {
+            for theirs in self.same_in(own, void) {
                 let free = void.held_of(&theirs, false, catalogue) - void.held_of(&theirs, true, catalogue);
                 let part = excess.min(free);
                 excess -= part;
@@ -253,7 +280,7 @@ impl Case {
     ) -> Vec<&'a Self> {
         let (mut totals, mut claimed, mut sharers) = (vec![own.total], self.kept_of(own), Vec::new());
         for other in others.iter().filter(|other| other.id != self.id && self.kept_of(own) > 0) {
-            for payment in other.payments().iter().filter(|one| one.is_same(own)) {
+            for payment in &self.same_in(own, other) {
                 let share = held(other, payment);
                 if share > 0 {
                     claimed = claimed.saturating_add(share);
@@ -308,9 +335,7 @@ impl Case {
         let (mut plan, mut rest) = (Plan::new(), claimants.clone());
         for own in self.unjudged() {
             for other in self.rivals(&own, &claimants.cases, catalogue) {
-                for theirs in
-                    other.payments().iter().filter(|one| one.is_same(&own) && self.precedes(other, &own, one))
-                {
+                for theirs in self.same_in(&own, other).iter().filter(|one| self.precedes(other, &own, one)) {
                     let verdict = Verdict {
                         reference: theirs.reference.clone(),
                         claimed_ms: other.claim_on(theirs).claimed_ms,
@@ -518,8 +543,8 @@ impl Case {
             if after.rivals(&payment, others, catalogue).iter().any(is_refunded) {
                 return Err(explained(
                     PAYMENT_CONFLICT,
-                    "Этот платёж заявлен к возврату в другом деле. Чтобы его зачесть, руководитель отменяет то заявление. Если это другая квитанция, допишите к номеру её дату, а если общая — впишите всю её сумму",
-                    "Another case has applied for this payment's refund, which a head can cancel. If this is another receipt, add its date to the number. If it is a shared one, state its total",
+                    "Этот платёж заявлен к возврату в другом деле. Чтобы его зачесть, руководитель отменяет то заявление. Если это другая квитанция, допишите к номеру её дату (здесь и в том деле), а если общая — впишите всю её сумму",
+                    "Another case has applied for this payment's refund, which a head can cancel. If this is another receipt, add its date to the number in both cases. If it is a shared one, state its total",
                 ));
             }
         }

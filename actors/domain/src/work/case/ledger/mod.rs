@@ -328,9 +328,21 @@ impl Case {
         }
     }
 
-    /// Returns true if the case has awaited its delivery since a lower feature level, and is on no list for that yet.
-    pub fn lacks_delivery_list(&self, catalogue: Dated<'_>, level: u32) -> bool {
+    /// Returns the index keys of the payments, apart from the root's row for the text before the first comma.
+    fn payment_keys(&self) -> Vec<ApplicantKey> {
+        let reference = self.root.fee.as_ref().map_or("", |fee| &fee.reference);
+        let payments = self.payments();
+        let receipts = payments.iter().flat_map(|payment| receipts::receipts(&payment.reference));
+        let numbers = receipts.take(money::PAYMENTS_MAX).filter_map(|one| one.key());
+        numbers.filter(|key| Some(*key) != payment_key(reference)).collect()
+    }
+
+    /// Returns true if the case lacks a list that a lower feature level did not have: of deliveries, or of the bare number of a
+    /// payment that was typed with words or a date.
+    pub fn lacks_list(&self, catalogue: Dated<'_>, level: u32) -> bool {
+        let lacks_payment = || self.payment_keys().iter().any(|key| !self.ledger().lists.keys.contains(key));
         self.delivery_list(catalogue, level).is_some_and(|(list, owner)| !self.is_on(list, owner))
+            || level::allows(level, level::CLAIMS) && lacks_payment()
     }
 
     /// Returns the entry that puts the case on the lists on which it belongs.
@@ -347,17 +359,11 @@ impl Case {
             (List::Object, self.object(), !self.object().is_empty()),
             (List::Disputed, office, self.has_claim(Standing::Disputed) && !self.is_void()),
         ];
-        // The root has a row for the text before the first comma.
-        let reference = self.root.fee.as_ref().map_or("", |fee| &fee.reference);
-        let payments = self.payments();
-        let receipts = payments.iter().flat_map(|payment| receipts::receipts(&payment.reference));
-        let numbers = receipts.take(money::PAYMENTS_MAX).filter_map(|one| one.key());
-        let later_payments = numbers.filter(|key| Some(*key) != payment_key(reference));
         let keys = lists.into_iter().filter(|(_, _, is_on)| *is_on).map(|(list, owner, _)| list.key(owner));
         let keys = keys
             .chain(self.delivery_list(context.dated(), context.level).map(|(list, owner)| list.key(owner)));
         let keys = keys.chain(self.exchanges().map(|exchange| List::Channel.key(&exchange.channel)));
-        let lists = Lists { keys: keys.chain(later_payments).collect(), owes_papers };
+        let lists = Lists { keys: keys.chain(self.payment_keys()).collect(), owes_papers };
         (lists != self.ledger().lists).then(|| Entry::Listed(lists).into())
     }
 }

@@ -197,11 +197,24 @@ impl Case {
     }
 
     /// Refuses the change from this case to `after` if a new or changed payment cannot be true.
-    pub(crate) fn expect_valid_payments(&self, after: &Self) -> Result<(), Refusal> {
+    pub(crate) fn expect_valid_payments(&self, after: &Self, level: u32) -> Result<(), Refusal> {
         if self.root.fee == after.root.fee && self.ledger().money == after.ledger().money {
             return Ok(());
         }
         let old = self.payments();
+        // Without its number in this case, refunded money could be spent in another.
+        let is_named =
+            |own: &Payment| self.refunds().any(|print| self.claim_on(own).claimed_ms <= print.stamp.at_ms);
+        let is_gone = |own: &Payment| {
+            !self.has_moved_share(own) && after.payments().iter().all(|new| !new.is_same(own))
+        };
+        if level::allows(level, level::CLAIMS) && old.iter().any(|own| is_named(own) && is_gone(own)) {
+            return Err(explained(
+                PAYMENT_CONFLICT,
+                "Этот платёж назван в заявлении о возврате. Чтобы исправить номер, попросите руководителя отменить заявление, а потом напечатайте новое",
+                "An application for a refund names this payment. A head can cancel it, and a new one is printed after the correction",
+            ));
+        }
         for new in after.payments() {
             let was = old.iter().find(|one| one.is_same(&new));
             if was.is_none_or(|was| (was.share, was.total) != (new.share, new.total)) {
@@ -263,8 +276,12 @@ impl Case {
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         let (mut money, mut new) = (self.money(), change.payment.clone());
-        let (_, fee) = self.listed_fee(context.dated())?;
-        let exemption = change.exemption.as_ref().map(|code| fee.exemption(code)).transpose()?;
+        let listed = self.listed_fee(context.dated()).map(|(_, fee)| fee);
+        // A payment can be corrected although its service has become free.
+        if named(&money.payments, &change.replaces)?.is_empty() {
+            listed.clone()?;
+        }
+        let exemption = change.exemption.as_ref().map(|code| listed.clone()?.exemption(code)).transpose()?;
         expect_plausible(change.assessed.unwrap_or(0))?;
         if (1..new.share).contains(&new.total) {
             return invalid(
@@ -276,9 +293,10 @@ impl Case {
         if new.share > 0 && money.payments.iter().all(|own| own.reference != new.reference) {
             expect_line("reference", &new.reference, limits::CODE_MAX)?;
         }
-        let replaced = Payment { reference: change.replaces.clone(), ..Payment::default() };
-        if let Some(own) = money.payments.iter().find(|own| own.is_same(&new)) {
-            if own.share != new.share && !own.is_same(&replaced) {
+        let replaced = named(&money.payments, &change.replaces)?;
+        let repeated = named(&money.payments, &new.reference)?;
+        if let Some(own) = repeated.first() {
+            if own.share != new.share && !replaced.contains(own) {
                 return Err(explained(
                     PAYMENT_CONFLICT,
                     "Этот платёж уже записан в деле с другой суммой. Исправьте его на вкладке «Пошлина»",
@@ -288,12 +306,12 @@ impl Case {
             new.checked |= own.checked && own.share == new.share;
             new.total = if new.total == 0 && own.share == new.share { own.total } else { new.total };
         }
-        let is_old = |own: &Payment| own.is_same(&replaced) || own.is_same(&new);
+        let is_old = |own: &Payment| replaced.contains(own) || repeated.contains(own);
         let place = money.payments.iter().position(is_old).unwrap_or(money.payments.len());
         money.payments.retain(|own| !is_old(own));
         money.payments.splice(place..place, (new.share > 0).then_some(new));
         match change.assessed {
-            Some(1..) if fee.assessed_above.is_none() => {
+            Some(1..) if listed?.assessed_above.is_none() => {
                 return invalid(
                     "assessed_kopecks",
                     "У этой услуги твёрдая пошлина",
@@ -305,7 +323,7 @@ impl Case {
         }
         let mut decision = self.store_money(money, exemption, context)?;
         if decision.reply == Reply::None {
-            // The draft's service has become free.
+            // The service has become free.
             let (exemption, reference) = (String::new(), String::new());
             decision.reply =
                 Reply::FeeRecorded(CaseFee { kopecks: 0, exemption, status: FeeStatus::Exempt, reference });
@@ -390,6 +408,23 @@ impl Case {
             context,
         )
     }
+}
+
+/// Returns the payments that a reference names. A number without a date must not stand for several receipts.
+fn named(payments: &[Payment], reference: &str) -> Result<Vec<Payment>, Refusal> {
+    if let Some(exact) = payments.iter().find(|own| own.reference == reference) {
+        return Ok(vec![exact.clone()]);
+    }
+    let wanted = Payment { reference: reference.to_owned(), ..Payment::default() };
+    let found = Vec::from_iter(payments.iter().filter(|own| own.is_same(&wanted)).cloned());
+    if found.len() > receipts(reference).len() {
+        return invalid(
+            "reference",
+            "В деле несколько квитанций с этим номером. Впишите номер так, как он записан, вместе с датой",
+            "the reference as it is recorded, with its date: the case has several receipts with this number",
+        );
+    }
+    Ok(found)
 }
 
 fn invalid<T>(field: &str, russian: &str, english: &str) -> Result<T, Refusal> {

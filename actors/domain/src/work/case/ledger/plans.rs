@@ -16,6 +16,7 @@ use crate::{
     mutants::{self, Fault},
     refusal::{CORRECTION_IMPOSSIBLE, FIELD_INVALID},
 };
+use okno_application::payee::Destination;
 
 /// Commands with the ids of their cases.
 pub type Plan = Vec<(String, Command)>;
@@ -102,6 +103,56 @@ impl Case {
                     plan.extend(to.place(twin, Holder::Case(self.id.to_string())))
                 }
                 _ => {}
+            }
+        }
+        plan
+    }
+
+    /// Returns true if this case has ended, and its original that lay in the centre is with the applicant in `after`.
+    fn returns_late(&self, after: &Self, item: Item) -> bool {
+        !self.is_open()
+            && self.holder(item) == Some(Holder::Centre)
+            && after.holder(item) == Some(Holder::Recipient)
+    }
+
+    /// Returns true if this case's reference to another's original has become the paper itself in `after`.
+    fn calls_in(&self, after: &Self, item: Item) -> bool {
+        matches!(self.holder(item), Some(Holder::Case(_))) && after.holder(item) == Some(Holder::Centre)
+    }
+
+    /// Returns true if the change to `after` may concern an original that cases share.
+    pub(super) fn moves_shared_original(&self, after: &Self) -> bool {
+        self.ledger().moves.len() < after.ledger().moves.len()
+            && self.papers().any(|(item, _)| self.returns_late(after, item) || self.calls_in(after, item))
+    }
+
+    /// Refuses to return an original that has come back after this case's end, while another case has yet to send it.
+    pub(super) fn expect_unneeded(&self, after: &Self, other: &Self) -> Result<(), Refusal> {
+        let is_needed = |(own, twin): (Item, Item)| {
+            self.returns_late(after, own) && other.holder(twin) == Some(Holder::Case(self.id.to_string()))
+        };
+        if !other.awaits_transfer() || !self.twins_in(other).into_iter().any(is_needed) {
+            return Ok(());
+        }
+        let number = other.root.number.map(|number| number.to_string()).unwrap_or_default();
+        conflict(
+            &format!(
+                "Один из этих оригиналов нужен делу {number}. Отметьте в нём «Поступили в МФЦ», и оригинал перейдёт туда"
+            ),
+            &format!(
+                "Case {number} needs one of these originals: record its arrival there, and it passes to that case"
+            ),
+        )
+    }
+
+    /// Plans that the ended cases give up the originals whose arrival this case records.
+    pub(super) fn plan_calling_in(&self, after: &Self, linked: &[Self]) -> Plan {
+        let mut plan = Plan::new();
+        for other in linked.iter().filter(|other| !other.is_open()) {
+            for (own, twin) in self.twins_in(other) {
+                if self.calls_in(after, own) && other.holder(twin) == Some(Holder::Centre) {
+                    plan.extend(other.place(twin, Holder::Case(self.id.to_string())));
+                }
             }
         }
         plan
@@ -290,9 +341,12 @@ impl Case {
         }
         // Ignored: a case without a fee takes no money, and the money stays refundable.
         let fits = self.listed_fee(catalogue).ok().zip(draft.listed_fee(catalogue).ok()).is_some_and(
-            |((old, from), (new, to))| match (&from.payee, &to.payee) {
-                (Some(from), Some(to)) => (&from.inn, &from.kbk) == (&to.inn, &to.kbk),
-                _ => old.authority == new.authority,
+            |(old, new)| {
+                let [old, new] = [old, new].map(|(service, fee)| Destination {
+                    authority: &service.authority,
+                    inn_and_kbk: fee.payee.as_ref().map(|payee| (&*payee.inn, &*payee.kbk)),
+                });
+                old.is_same(new)
             },
         );
         let (payments, given) =

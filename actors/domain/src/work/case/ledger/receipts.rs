@@ -1,8 +1,10 @@
 //! Reads the reference of a payment: the УИН or the number of a receipt, perhaps with its date.
 //!
-//! Numbers of receipts repeat, so a date tells two of them apart, however it is written. A УИН is unique, and nothing beside it counts.
+//! Numbers of receipts repeat, so two dates tell two of them apart, however they are written. A number without a date may be either.
+//! A УИН is unique, and nothing beside it counts.
 
 use crate::{case::copies::payment_key, rows::ApplicantKey};
+use jiff::{civil::Date, tz::Offset};
 
 /// The lengths of a УИН.
 const UIN_DIGITS: [usize; 2] = [20, 25];
@@ -26,31 +28,31 @@ const LABELS: [&str; 14] = [
 /// The start of each month's name in a date.
 const MONTHS: [&str; 12] =
     ["янв", "фев", "мар", "апр", "мая", "июн", "июл", "авг", "сен", "окт", "ноя", "дек"];
-
-/// A day, a month, and a year within its century.
-type Day = (u32, u32, u32);
+/// The offset of the time zone in which a day begins first in Russia.
+const EARLIEST_OFFSET: Offset = Offset::constant(12);
 
 #[derive(Debug, Clone)]
 pub(super) struct Receipt<'a> {
     /// The text between the commas, which released versions used as the key.
     typed: &'a str,
     number: String,
-    day: Option<Day>,
+    day: Option<Date>,
 }
 
-fn digits(word: &str) -> Option<u32> {
+fn digits(word: &str) -> Option<i16> {
     let word = word.trim_end_matches(['г', '.']);
     // Ignored: a word that is no small number is no part of a date.
     word.bytes().all(|byte| byte.is_ascii_digit()).then(|| word.parse().ok())?
 }
 
-fn day_of(day: u32, month: u32, year: u32) -> Option<Day> {
-    let is_year = year < 100 || (2000..2100).contains(&year);
-    ((1..=31).contains(&day) && (1..=12).contains(&month) && is_year).then_some((day, month, year % 100))
+fn day_of(day: i16, month: i16, year: i16) -> Option<Date> {
+    let year = Some(year).filter(|year| *year < 100 || (2000..2100).contains(year))? % 100 + 2000;
+    // Ignored: numbers that name no day are a part of the receipt's number.
+    Date::new(year, month.try_into().ok()?, day.try_into().ok()?).ok()
 }
 
 /// Reads a date at the start of these words, and returns it with the number of its words.
-fn date_at(words: &[String]) -> Option<(Day, usize)> {
+fn date_at(words: &[String]) -> Option<(Date, usize)> {
     let parts = words.first()?.trim_end_matches(['г', '.']).split(['.', '/', '-']).map(digits);
     match (&parts.collect::<Option<Vec<_>>>()?[..], words) {
         (&[year @ 2000..2100, month, day] | &[day, month, year], _) => Some((day_of(day, month, year)?, 1)),
@@ -121,9 +123,22 @@ impl Receipt<'_> {
         keys
     }
 
-    pub(super) fn is_same(&self, other: &Self) -> bool {
+    /// Returns the date, unless the number is a УИН.
+    fn telling_day(&self) -> Option<Date> {
         let is_uin = UIN_DIGITS.contains(&self.number.bytes().filter(u8::is_ascii_digit).count());
-        self.key() == other.key() && (is_uin || self.day == other.day)
+        self.day.filter(|_| !is_uin)
+    }
+
+    pub(super) fn is_same(&self, other: &Self) -> bool {
+        let days = self.telling_day().zip(other.telling_day());
+        self.key() == other.key() && days.is_none_or(|(own, theirs)| own == theirs)
+    }
+
+    /// Returns true if this receipt has no date, and was recorded before the day of the other one began.
+    pub(super) fn predates(&self, recorded_ms: i64, other: &Self) -> bool {
+        // Ignored: every day of this century has a timestamp.
+        let start = other.telling_day().and_then(|day| EARLIEST_OFFSET.to_timestamp(day.into()).ok());
+        self.day.is_none() && start.is_some_and(|start| recorded_ms < start.as_millisecond())
     }
 }
 
@@ -139,7 +154,7 @@ mod tests {
             ("25341 29.11.2026", "25341, от 29.11.2026", true),
             ("25341, 29.11.2026", "25341, 30.11.2026", false),
             ("25341, 29.11.2026", "25342, 29.11.2026", false),
-            ("25341", "25341, 29.11.2026", false),
+            ("25341", "25341, 29.11.2026", true),
             ("25341 от 04.01.2027", "чек № 25341 ОТ 4.01.27", true),
             ("25341 от 2027-01-04", "25341, 4 января 2027 года", true),
             ("25341, 04.01.2027 10:15", "25342, 04.01.2027 10:15", false),

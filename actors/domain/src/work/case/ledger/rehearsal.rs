@@ -163,7 +163,7 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
         let is_accepted = was_draft && after.state() != State::Draft && !after.is_withdrawn() && !is_erased;
         let has_new_parties =
             was_draft && before.moved_from().is_some() && before.applicants != after.applicants;
-        if !has_ended && !is_accepted && !has_new_parties {
+        if !has_ended && !is_accepted && !has_new_parties && !before.moves_shared_original(after) {
             return Ok(Plan::new());
         }
         let mut linked = self.current(self.cases.linked(before).map_err(Stop::Unread)?);
@@ -177,8 +177,14 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
             after.steps().last().is_some_and(|last| last.step.kind().hands_out() && !last.is_download());
         let mut plan = if is_accepted {
             before.plan_taking_originals(&linked).map_err(Stop::Forbidden)?
-        } else if !was_draft {
+        } else if !was_draft && has_ended {
             before.plan_leaving(&linked, !is_at_desk)
+        } else if !was_draft {
+            // The refusal sends the clerk to the other case, so they must be able to work on it.
+            for other in linked.iter().filter(|other| self.works_on(other) && !other.is_blocked()) {
+                before.expect_unneeded(after, other).map_err(Stop::Forbidden)?;
+            }
+            before.plan_calling_in(after, &linked)
         } else if has_ended || is_strangers {
             before.plan_giving_back(&linked)
         } else {
