@@ -257,7 +257,7 @@ async fn a_refund_states_the_whole_payment_and_keeps_its_number_in_the_case() {
     officer.call(share(&id, "КВ-1", 2 * FEE)).await.unwrap();
     officer.step(&id, withdraw()).await.unwrap();
     let sheet = refund(&officer, &id).await.unwrap();
-    assert!(sheet.contains("уплачено 8 000,00") && sheet.contains("Эта часть платежа"), "{sheet}");
+    assert!(sheet.contains("на общую сумму 8 000,00") && sheet.contains("Эта часть платежа"), "{sheet}");
 
     let renamed = v1::PutPaymentRequest { replaces: "КВ-1".into(), ..put(&id, "КВ-7", FEE) };
     assert_eq!(why(officer.call(renamed.clone()).await), "PAYMENT_CONFLICT");

@@ -2,7 +2,7 @@
 
 use crate::{
     prelude::*,
-    screens::{prints, region},
+    screens::{corrections::term, prints, region},
     visit::LEDGERS_LEVEL,
 };
 use okno_client::v1::PaperHolder;
@@ -112,6 +112,9 @@ pub fn section(signed: &SignedIn, case: &v1::Case) -> Markup {
         !region::blocks(signed, case, "send-to-authority"),
         owed.papers.iter().find(|one| !one.held_by.is_empty()),
     );
+    // A return extends the term, which would hide the delay of a result that came late.
+    let is_late = case.deadline.as_ref().is_some_and(|deadline| deadline.passed);
+    let late_result_obstacle = term::obstacle(signed, case).filter(|_| is_late);
     html! {
         @if !case.number.is_empty() && (!owed.papers.is_empty() || owed.recalled || owed.suspension_ground.is_some()) {
             section #papers.panel {
@@ -132,11 +135,15 @@ pub fn section(signed: &SignedIn, case: &v1::Case) -> Markup {
                 @if may_change && is_here && !case.blocked && ledger.result_returnable {
                     details.unprinted {
                         summary { (l.t("В результате ошибка", "The result has a mistake")) }
-                        form method="post" action={ (path) "/misprint" } {
-                            (request())
-                            (field(Field { name: "misprint", label: l.t("Что исправить: это прочтёт ведомство", "What to correct: the authority reads this"), required: true, ..Field::default() }))
-                            (field(Field { name: "days", id: "misprint-days", label: l.t("Срок, рабочих дней", "Term in working days"), value: "5", digits: true, required: true, ..Field::default() }))
-                            button.second { (l.t("Вернуть результат на исправление", "Return the result for correction")) }
+                        @if let Some(obstacle) = late_result_obstacle {
+                            p { (obstacle) }
+                        } @else {
+                            form method="post" action={ (path) "/misprint" } {
+                                (request())
+                                (field(Field { name: "misprint", label: l.t("Что исправить: это прочтёт ведомство", "What to correct: the authority reads this"), required: true, ..Field::default() }))
+                                (field(Field { name: "days", id: "misprint-days", label: l.t("Срок, рабочих дней", "Term in working days"), value: "5", digits: true, required: true, ..Field::default() }))
+                                button.second { (l.t("Вернуть результат на исправление", "Return the result for correction")) }
+                            }
                         }
                     }
                 }

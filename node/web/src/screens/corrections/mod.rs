@@ -5,7 +5,7 @@ mod annul;
 mod documents;
 mod result;
 mod revoke;
-mod term;
+pub mod term;
 
 pub use documents::is_correctable;
 
