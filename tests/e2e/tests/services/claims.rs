@@ -266,3 +266,17 @@ async fn a_refund_states_the_whole_payment_and_keeps_its_number_in_the_case() {
     officer.call(renamed).await.unwrap();
     assert!(refund(&officer, &id).await.unwrap().contains("КВ-7"));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_revived_draft_is_judged_before_the_revocation_returns() {
+    let (_cluster, officer) = centre().await;
+    let (first, draft) = (accepted(&officer, 1).await, officer.open(2).await.unwrap());
+    for id in [&first, &draft] {
+        officer.call(put(id, "КВ-1", FEE)).await.unwrap();
+    }
+    officer.step(&draft, withdraw()).await.unwrap();
+    let revoke =
+        v1::RevokeStepRequest { case_id: draft.clone(), reason: "Ошибка".into(), ..Default::default() };
+    officer.call(revoke).await.unwrap();
+    assert_eq!(standing(&officer, &draft).await, (FeeStatus::Due, true));
+}

@@ -162,3 +162,16 @@ async fn a_portal_reads_only_the_requests_to_its_applicant() {
     .await;
     assert_eq!(seen_by(&portal).await, [false, false, false, false, true]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_privacy_search_finds_a_person_whom_only_a_request_names() {
+    let (cluster, _rig) = Rig::start(1).await;
+    let (officer, snils) = (cluster.officer(), people::snils(2));
+    let id = accepted(&officer, &officer, people::SERVICE, String::new()).await;
+    let values =
+        [("last_name", "Умерший"), ("first_name", "Пример"), ("birth_date", "29.02.1940"), ("snils", &snils)];
+    ask(&officer, &id, "zags.death", &values).await;
+    let found =
+        cluster.admin().call(v1::FindPersonRecordsRequest { read: None, person: snils }).await.unwrap();
+    assert_eq!(found.records.len(), 1, "{found:?}");
+}

@@ -356,10 +356,15 @@ impl WriteCall {
         meta: Option<v1::WriteMeta>,
     ) -> Result<(Reply, Option<v1::WriteMeta>)> {
         let is_about_fee = matches!(reply, Reply::FeeRecorded(_) | Reply::Judged { .. });
-        if !is_about_fee && !matches!(reply, Reply::Submitted { .. }) {
+        let states_verdict = is_about_fee || matches!(reply, Reply::Submitted { .. });
+        // Any other command may claim a payment again, as the revocation of an annulment does.
+        if !states_verdict && (!self.can_judge() || self.case(id).map_err(unknown)?.payments().is_empty()) {
             return Ok((reply, meta));
         }
         let case = self.case_after(id, meta.as_ref()).await.map_err(unknown)?;
+        if !states_verdict && !case.has_claim(Standing::Claimed) {
+            return Ok((reply, meta));
+        }
         let (verdict, meta) = if self.can_judge() && (is_about_fee || case.has_claim(Standing::Claimed)) {
             let request_id = further(&self.request, VERDICT).request_id;
             let (verdict, index) =
@@ -384,7 +389,8 @@ impl WriteCall {
                     .extend(self.dispute_warning(matches!(verdict, Reply::Judged { is_disputed: true, .. })));
                 Ok((Reply::Submitted { state, documents, warnings }, meta))
             }
-            _ => Ok((verdict, meta)),
+            _ if is_about_fee => Ok((verdict, meta)),
+            reply => Ok((reply, meta)),
         }
     }
 

@@ -53,9 +53,13 @@ fn id_from(backend: &Backend, text: &str) -> Result<String> {
 }
 
 impl Backend {
-    fn transfer(&self, id: &str) -> Result<Transfer> {
+    fn find_transfer(&self, id: &str) -> Result<Option<Transfer>> {
         let read = self.query.snapshot().and_then(|snapshot| snapshot.entity::<Transfer>(id));
-        Ok(read.map_err(|error| self.storage_failure(error))?.ok_or_else(unknown)?.value)
+        Ok(read.map_err(|error| self.storage_failure(error))?.map(|read| read.value))
+    }
+
+    fn transfer(&self, id: &str) -> Result<Transfer> {
+        self.find_transfer(id)?.ok_or_else(unknown)
     }
 
     /// Refuses to move paper on while the sender's server works offline with a replica from before the handover.
@@ -99,11 +103,11 @@ impl Call {
     /// Returns a register if the caller may read it. Call it after the read barrier.
     fn readable_transfer(&self, id: &str) -> Result<Transfer> {
         let scope = self.transfer_scope()?;
-        let found = self.transfer(id);
-        let handed = found.as_ref().ok().filter(|transfer| transfer.head().handed.is_some());
+        let found = self.find_transfer(id)?;
+        let handed = found.as_ref().filter(|transfer| transfer.head().handed.is_some());
         let receiver = handed.and_then(Transfer::destination).filter(|office| scope.covers(office));
         self.check_scope(&scope, receiver.unwrap_or(parse_id(id).ok_or_else(unknown)?.0))?;
-        found
+        found.ok_or_else(unknown)
     }
 
     /// Returns the offices that the caller serves, if it is a courier.
@@ -348,7 +352,7 @@ impl NodeWrite {
     ) -> Result<(Transfer, Option<v1::WriteMeta>)> {
         // These commands act on every case of the register, so each case's audit trail must have them.
         if matches!(command, Command::HandOver { .. } | Command::Cancel)
-            && let Ok(register) = self.transfer(id)
+            && let Some(register) = self.find_transfer(id)?
         {
             register.lines().iter().for_each(|line| self.context.audit.note_cases(&line.case));
         }

@@ -74,6 +74,7 @@ fn application(signed: &SignedIn, case: &v1::Case) -> Markup {
 fn set_panel(l: Language, case: &v1::Case, set: &v1::GetDocumentSetResponse, offline: bool) -> Markup {
     let free = case.state() == CaseState::Accepted
         && set.transfer_id.is_empty()
+        && case.location.as_ref().is_none_or(|location| location.transfer_id.is_empty())
         && ["", "failed"].contains(&set.sending.as_str());
     let sending = match set.sending.as_str() {
         "open" if offline => l.t(

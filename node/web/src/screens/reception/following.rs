@@ -269,7 +269,7 @@ pub async fn expect_further_unchanged(reception: &mut Reception) -> PageResult<(
     if !reception.fields.has("opened") || note.0.within(FURTHER).iter().next().is_none() {
         return Ok(());
     }
-    let (now, mut numbers) = (Snapshot::read(reception).await?, Vec::new());
+    let (now, mut objects) = (Snapshot::read(reception).await?, Vec::new());
     for (n, case) in now.cases.iter().enumerate().skip(1).filter(|(_, case)| case.state() == CaseState::Draft)
     {
         let (name, shared) = (format!("{FURTHER}{n}"), shared_digest(reception, case).await?);
@@ -278,21 +278,21 @@ pub async fn expect_further_unchanged(reception: &mut Reception) -> PageResult<(
         if object != digest(&case.object)
             || shared != noted && shared != shared_digest(reception, &now.cases[0]).await?
         {
-            numbers.push(crate::ui::labels::number(&case.number));
+            objects.push(case.object.as_str());
             note.0.put(&name, "");
         }
     }
-    if numbers.is_empty() {
+    if objects.is_empty() {
         return Ok(());
     }
     reception.record_fields(note.fields()).await?;
-    let (l, numbers) = (reception.l, numbers.join(", "));
+    let (l, objects) = (reception.l, objects.join(", "));
     let advice = l.t(
         "Посмотрите, что изменилось, и внесите то же в этот приём: при повторе он заменит эти изменения своими данными.",
         "See what has changed, and enter the same in this reception: a repeat replaces those changes by its own data.",
     );
     let changed = l.t("Коллега изменил дела этого приёма", "A colleague has changed cases of this reception");
-    Err(PageError::new(l, format!("{changed}: {numbers}. {advice}")))
+    Err(PageError::new(l, format!("{changed}: {objects}. {advice}")))
 }
 
 /// Returns true if the clerk has typed somebody else over the party that the field `name` belongs to.

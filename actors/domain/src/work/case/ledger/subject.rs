@@ -16,6 +16,8 @@ use serde_json::Value;
 
 /// The details that differ only between people. A surname or a document may be an earlier one.
 const DECISIVE: [&str; 6] = ["first_name", "birth_date", "snils", "inn", "ogrn", "name"];
+/// The fields that name a person although nothing fills them, as in the request for a record of death.
+const PERSONAL: [&str; 5] = ["last_name", "first_name", "middle_name", "birth_date", "snils"];
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct About {
@@ -57,8 +59,9 @@ fn source_of(fill: &str) -> Option<&str> {
 /// Returns the person whom a request names.
 fn named(kind: &DataKind, body: &Value) -> Option<Party> {
     let fields = kind.fields.iter().filter_map(|field| {
-        let known =
-            okno_application::party::fields().find(|known| Some(known.source) == source_of(&field.fill))?;
+        let own_name = PERSONAL.into_iter().find(|name| field.fill.is_empty() && field.name == *name);
+        let source = source_of(&field.fill).or(own_name)?;
+        let known = okno_application::party::fields().find(|known| known.source == source)?;
         Some((known.path.to_owned(), body.get(&field.name)?.as_str()?.to_owned()))
     });
     let person = Party { fields: fields.collect(), ..Party::default() };

@@ -1,6 +1,7 @@
 //! A case's sums, deadline and holder agree on every page, printout and API view. Facts are found as a reader finds them: by the
 //! words before them.
 
+use super::money::disputed;
 use crate::{centre::Centre, coverage::Coverage, script, walk::Walk};
 use okno_client::v1;
 use okno_e2e::{people, receipts};
@@ -68,7 +69,7 @@ pub fn disagreeing(coverage: &mut Coverage, text: &str, case: &v1::Case, is_char
             // A batch's printouts add up its cases.
             Fact::Unpaid | Fact::Paid if !case.batch.is_empty() => continue,
             Fact::Unpaid => sum(owed.unpaid_kopecks),
-            Fact::Paid => sum(case.fee.as_ref().map_or(0, |fee| fee.paid_kopecks)),
+            Fact::Paid => sum(case.fee.as_ref().map_or(0, |fee| fee.paid_kopecks) - disputed(case)),
             Fact::Refundable => sum(owed.refundable_kopecks),
             // An application leaves nothing to refund. A later one asks only for what has been paid since.
             Fact::Applied => match &case.ledger {

@@ -245,12 +245,19 @@ impl Walk {
                 self.fail(format!("the privacy search misses a person in: {kind}"));
             }
         }
+        let mut left_to_office = Vec::new();
         for person in &found {
+            let search = v1::FindPersonRecordsRequest { read: None, person: people::snils(*person) };
+            let now = centre.admin().call(search).await.expect("a search");
             let added = add("erasure", *person).await.done();
             let erase =
                 ["privacy", "request", "erase", added["request"]["id"].as_str()?, "--yes", "--despite-hold"];
             if let Err(error) = oknoctl(&centre.cluster, &erase).await.result() {
                 self.refused("privacy request erase", &error);
+                // Another party's request has erased the case, and the search and the refusal name the reception that is left.
+                if error.contains("parked reception") && now.copies.iter().any(|copy| copy.kind == "draft") {
+                    left_to_office.push(surname(*person));
+                }
             }
         }
         centre.settle().await;
@@ -265,7 +272,8 @@ impl Walk {
             found.into_iter().filter(|_| !is_kept).map(|person| ("person", surname(person))).chain(files),
         ) {
             *centre.coverage.comparisons.entry("erased markers").or_default() += 1;
-            let kinds = Self::holders(centre, &marker).await;
+            let mut kinds = Self::holders(centre, &marker).await;
+            kinds.retain(|kind| kind != "row Body" || !left_to_office.contains(&marker));
             if !kinds.is_empty() {
                 self.fail(format!("an erased {what} stays in: {}", kinds.join(", ")));
             }

@@ -56,6 +56,12 @@ fn shares(case: &v1::Case, is_meant: impl Fn(&str) -> bool) -> u64 {
     payments.filter(|one| is_meant(&one.reference)).map(|one| one.paid_kopecks).sum()
 }
 
+/// Returns the sum of the shares that other cases hold, which counts as unpaid.
+pub fn disputed(case: &v1::Case) -> u64 {
+    let disputes = Vec::from_iter(case.ledger.iter().flat_map(|ledger| &ledger.disputes));
+    shares(case, |reference| disputes.iter().any(|one| one.reference == reference))
+}
+
 /// Returns what a case has used for its fee. That is what it no longer asks for, or else what it does not account for otherwise.
 fn spent(case: &v1::Case) -> u64 {
     let (fee, ledger) = (fee(case), case.ledger.clone().unwrap_or_default());
@@ -70,8 +76,7 @@ fn spent(case: &v1::Case) -> u64 {
         (FeeStatus::Due, unpaid @ 1..) => fee.kopecks.saturating_sub(unpaid),
         _ => 0,
     };
-    let disputed = shares(case, |reference| ledger.disputes.iter().any(|one| one.reference == reference));
-    let elsewhere = refundable(case) + ledger.applied_kopecks + ledger.moved_kopecks + disputed;
+    let elsewhere = refundable(case) + ledger.applied_kopecks + ledger.moved_kopecks + disputed(case);
     covered.max(fee.paid_kopecks.saturating_sub(elsewhere))
 }
 

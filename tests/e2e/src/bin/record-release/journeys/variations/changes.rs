@@ -57,7 +57,7 @@ pub async fn play(stage: &Stage, stride: usize) -> Vec<String> {
                 result = press_again(&mut recorder, &line.role, text).await;
             }
             if result.is_ok() && line.argument == ACCEPT {
-                result = acknowledge(&mut recorder, &line).await;
+                result = finish_acceptance(&mut recorder, &line).await;
             }
             if is_request {
                 let found = ledger.compare(&recorder, text, &shared);
@@ -78,7 +78,7 @@ pub async fn play(stage: &Stage, stride: usize) -> Vec<String> {
 async fn press_again(recorder: &mut Recorder<'_>, role: &str, line: &str) -> Result<(), String> {
     recorder.reload(role).await?;
     let mut result = recorder.take(line).await;
-    if result.is_err() && line.ends_with(ACCEPT) {
+    if result.is_err() && line.contains(ACCEPT) {
         result = recorder.take(&format!("{line} | acknowledged=?")).await;
     }
     if result.is_ok() || !recorder.page(role).await?.url.path().starts_with("/reception") {
@@ -95,10 +95,19 @@ async fn press_again(recorder: &mut Recorder<'_>, role: &str, line: &str) -> Res
     result
 }
 
-/// Accepts a reception again if its check has come back with a warning about the changes.
-async fn acknowledge(recorder: &mut Recorder<'_>, line: &Line) -> Result<(), String> {
-    if !line.is_refused && recorder.page(&line.role).await?.has("input[name=acknowledged]", "") {
-        recorder.take(&format!("{} press {ACCEPT} | acknowledged=?", line.role)).await?;
+/// Finishes an acceptance that has led back into the reception, because of a new edition or a warning about the changes.
+async fn finish_acceptance(recorder: &mut Recorder<'_>, line: &Line) -> Result<(), String> {
+    for _ in 0..RECEPTION_STEPS {
+        let page = recorder.page(&line.role).await?;
+        let button = match page.url.path() {
+            path if line.is_refused || !path.starts_with("/reception") => break,
+            "/reception/check" if page.has("input[name=acknowledged]", "") => {
+                &format!("{ACCEPT} | acknowledged=?")
+            }
+            "/reception/check" => ACCEPT,
+            _ => "Дальше:",
+        };
+        recorder.take(&format!("{} press {button}", line.role)).await?;
     }
     Ok(())
 }

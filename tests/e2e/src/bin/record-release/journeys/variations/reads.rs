@@ -83,11 +83,17 @@ impl Tally {
             player.sign_in(&page.role).await;
         }
         let usual = if sent.is_change() { None } else { Some(player.attempt(sent).await) };
-        let mut n = 0;
+        let (mut n, mut repeat) = (0, sent.clone());
         loop {
             n = if n < EACH_READ_MAX { n + 1 } else { n + n / 2 };
             fail_read(player, n).await;
-            let response = player.attempt(sent).await;
+            let response = player.attempt(&repeat).await;
+            // A client counts its attempts.
+            if let Sent::Call(call) = &mut repeat
+                && let Some(attempt) = call.request.pointer_mut("/meta/attempt")
+            {
+                *attempt = (attempt.as_u64().unwrap_or(1) + 1).into();
+            }
             let has_failed = !fail_read(player, 0).await;
             self.failed_reads += usize::from(has_failed);
             match &usual {
