@@ -251,20 +251,13 @@ async fn a_number_without_a_date_is_any_receipt_that_existed_then() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_refund_states_the_whole_payment_and_keeps_its_number_in_the_case() {
-    let (cluster, officer) = centre().await;
+async fn a_refund_states_the_whole_of_a_shared_payment() {
+    let (_cluster, officer) = centre().await;
     let id = accepted(&officer, 1).await;
     officer.call(share(&id, "КВ-1", 2 * FEE)).await.unwrap();
     officer.step(&id, withdraw()).await.unwrap();
     let sheet = refund(&officer, &id).await.unwrap();
     assert!(sheet.contains("на общую сумму 8 000,00") && sheet.contains("Эта часть платежа"), "{sheet}");
-
-    let renamed = v1::PutPaymentRequest { replaces: "КВ-1".into(), ..put(&id, "КВ-7", FEE) };
-    assert_eq!(why(officer.call(renamed.clone()).await), "PAYMENT_CONFLICT");
-    let print = officer.case(&id).await.unwrap().ledger.unwrap().refunds[0];
-    head(&cluster).call(v1::CancelRefundRequest { meta: None, case_id: id.clone(), print }).await.unwrap();
-    officer.call(renamed).await.unwrap();
-    assert!(refund(&officer, &id).await.unwrap().contains("КВ-7"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -2,6 +2,7 @@
 
 use super::Invariant::Ends;
 use crate::histories::{
+    cluster::IN_MEMORY,
     region::{AUTHORITY, OFFICES, head, principal, staff},
     world::World,
 };
@@ -16,10 +17,11 @@ use okno_domain::{
     },
     catalogue::Route,
     directory::Role,
-    entity::Principal,
+    entity::{EntityRef, Kind, Principal},
     exchange::Content,
     file::Media,
     level,
+    registry::AnyCommand,
     time::HOUR_MS,
 };
 
@@ -40,7 +42,8 @@ impl World {
             return;
         }
         let mut orders = Vec::new();
-        for case in Vec::from_iter(self.cases.iter().filter_map(|tracked| tracked.seen.clone())) {
+        for seen in Vec::from_iter(self.cases.iter().filter_map(|tracked| tracked.seen.clone())) {
+            let case = self.upgraded(seen.id()).unwrap_or_else(|| Case::clone(&seen));
             // A draft has its own retention term. A block waits for a person's request, and a register for its courier.
             if case.head().opened.is_none()
                 || case.state() == State::Draft
@@ -63,6 +66,15 @@ impl World {
                 self.cluster.read::<Case>(&id).filter(|case| !has_ended(case)).map(|case| case.state());
             self.expect(state.is_none(), Ends, "an order that nobody confirms never ends", &state);
         }
+    }
+
+    /// Takes the step of the leader's migration that a history may have ended before, and returns the case if there was one.
+    fn upgraded(&mut self, id: &str) -> Option<Case> {
+        let this = EntityRef { kind: Kind::Case, id: id.to_owned() };
+        let (level, world) = (self.cluster.level(), self.cluster.world());
+        let command = self.cluster.snapshot().upgrade_of(&this, level, &world).expect(IN_MEMORY)?;
+        self.cluster.call(&ledger::rehearsal::node(), id, AnyCommand::Case(command)).ok()?;
+        self.cluster.read::<Case>(id).map(|case| Case::clone(&case))
     }
 
     /// Returns true for a ready order whose portal has got a file. Its applicant has left no paper, and never comes to a desk.

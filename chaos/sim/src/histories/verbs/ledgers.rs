@@ -55,6 +55,7 @@ impl World {
         case.clone().as_judged(
             &Claimants { cases: self.others(case), is_cut: false },
             self.cluster.world().at(self.cluster.now_ms),
+            self.cluster.level_at(self.offline),
         )
     }
 
@@ -191,7 +192,8 @@ fn refund(w: &mut World) -> Option<()> {
     // The page reads the index of payments, which lacks a case from below feature level 10 until its upgrade.
     let (world, claimants) =
         (w.cluster.world(), w.cluster.snapshot_at(w.offline).claimants(&case).expect(IN_MEMORY));
-    let shown = Case::clone(&case).as_judged(&claimants, world.at(w.cluster.now_ms));
+    let shown =
+        Case::clone(&case).as_judged(&claimants, world.at(w.cluster.now_ms), w.cluster.level_at(w.offline));
     let kopecks = shown.balance(world.at(w.cluster.now_ms)).refundable;
     if kopecks == 0 {
         let print = *w.tracked().refunds.keys().next()?;

@@ -79,7 +79,7 @@ impl Backend {
             return Ok(case);
         }
         let claimants = self.claimants(&case)?;
-        Ok(case.as_judged(&claimants, self.dated(&self.query.world())))
+        Ok(case.as_judged(&claimants, self.dated(&self.query.world()), self.platform.level()))
     }
 
     /// Returns true if verdicts can be stored. An offline office leaves its claims to the cluster.

@@ -108,7 +108,7 @@ impl Case {
         }
         let mut gate = Gate { before: self, after: self.after(&decision, context), decision, context };
         if gate.after.erased.is_none() {
-            self.expect_valid_payments(&gate.after, context.level)?;
+            self.expect_valid_payments(&gate.after)?;
             gate.follow_parties(command)?;
             gate.add(gate.after.relocation(context));
             gate.take_automatic_steps();

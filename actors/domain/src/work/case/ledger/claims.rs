@@ -329,9 +329,8 @@ impl Case {
             && other.ledger().money.given.is_empty()
     }
 
-    /// Plans the verdicts on the unjudged payments. `claimants` must have been read after this case. Other cases first give up what
-    /// this one is granted, so that they cannot refund it.
-    pub fn plan_verdicts(&self, claimants: &Claimants, catalogue: Dated<'_>) -> Plan {
+    /// Plans the disputes of the cases that this one [precedes](Self::precedes), and returns the claimants as they are afterwards.
+    fn plan_precedence(&self, claimants: &Claimants, catalogue: Dated<'_>) -> (Plan, Claimants) {
         let (mut plan, mut rest) = (Plan::new(), claimants.clone());
         for own in self.unjudged() {
             for other in self.rivals(&own, &claimants.cases, catalogue) {
@@ -351,7 +350,14 @@ impl Case {
                 }
             }
         }
-        let (claimants, verdicts) = (&rest, self.verdicts(&rest, catalogue));
+        (plan, rest)
+    }
+
+    /// Plans the verdicts on the unjudged payments. `claimants` must have been read after this case. Other cases first give up what
+    /// this one is granted, so that they cannot refund it.
+    pub fn plan_verdicts(&self, claimants: &Claimants, catalogue: Dated<'_>) -> Plan {
+        let (mut plan, claimants) = self.plan_precedence(claimants, catalogue);
+        let verdicts = self.verdicts(&claimants, catalogue);
         for (own, _) in self.unjudged().iter().zip(&verdicts).filter(|(_, verdict)| verdict.is_granted) {
             plan.extend(self.plan_yields(own, &claimants.cases, catalogue));
         }
@@ -392,7 +398,11 @@ impl Case {
     /// Returns the case as it would be after its verdicts. Readers use it for payments that have none, such as all below feature
     /// level 12.
     #[must_use]
-    pub fn as_judged(mut self, claimants: &Claimants, catalogue: Dated<'_>) -> Self {
+    pub fn as_judged(mut self, claimants: &Claimants, catalogue: Dated<'_>, level: u32) -> Self {
+        // A case can make another give way only where verdicts are stored.
+        let after_precedence =
+            level::allows(level, level::CLAIMS).then(|| self.plan_precedence(claimants, catalogue).1);
+        let claimants = after_precedence.as_ref().unwrap_or(claimants);
         for Verdict { reference, is_granted, yielded, .. } in self.verdicts(claimants, catalogue) {
             let standing = if is_granted { Standing::Granted } else { Standing::Disputed };
             if let Some(entry) = self.restated(&reference, |claim| Claim { standing, yielded, ..claim }) {

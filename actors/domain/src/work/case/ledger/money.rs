@@ -197,24 +197,11 @@ impl Case {
     }
 
     /// Refuses the change from this case to `after` if a new or changed payment cannot be true.
-    pub(crate) fn expect_valid_payments(&self, after: &Self, level: u32) -> Result<(), Refusal> {
+    pub(crate) fn expect_valid_payments(&self, after: &Self) -> Result<(), Refusal> {
         if self.root.fee == after.root.fee && self.ledger().money == after.ledger().money {
             return Ok(());
         }
         let old = self.payments();
-        // Without its number in this case, refunded money could be spent in another.
-        let is_named =
-            |own: &Payment| self.refunds().any(|print| self.claim_on(own).claimed_ms <= print.stamp.at_ms);
-        let is_gone = |own: &Payment| {
-            !self.has_moved_share(own) && after.payments().iter().all(|new| !new.is_same(own))
-        };
-        if level::allows(level, level::CLAIMS) && old.iter().any(|own| is_named(own) && is_gone(own)) {
-            return Err(explained(
-                PAYMENT_CONFLICT,
-                "Этот платёж назван в заявлении о возврате. Чтобы исправить номер, попросите руководителя отменить заявление, а потом напечатайте новое",
-                "An application for a refund names this payment. A head can cancel it, and a new one is printed after the correction",
-            ));
-        }
         for new in after.payments() {
             let was = old.iter().find(|one| one.is_same(&new));
             if was.is_none_or(|was| (was.share, was.total) != (new.share, new.total)) {

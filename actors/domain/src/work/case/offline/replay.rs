@@ -118,7 +118,12 @@ impl Case {
                 // The office may not have seen the check, which its precondition omits.
                 let drops_checked = match command {
                     Command::RecordFee(new) => {
+                        let kept = self.after(&replay.decision, context).payments();
                         !self.has_checked(new) && self.root.fee.as_ref().is_some_and(|own| own.checked)
+                            || self
+                                .payments()
+                                .iter()
+                                .any(|own| own.checked && kept.iter().all(|one| !one.is_same(own)))
                     }
                     Command::Ledger(own) if let ledger::Command::Pay(change) = &**own => {
                         self.payments().iter().any(|own| {
