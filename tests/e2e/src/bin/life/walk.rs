@@ -221,9 +221,13 @@ impl Walk {
             centre.finish_import(step.role(), &page).await;
             self.after_change(centre, &route, Some(blank)).await;
             self.markers.note_upload(form, &before, &self.cases);
-            // A refused reception keeps its drafts for the next attempt, which includes dropping those of earlier objects.
-            let is_draft =
-                |case: &v1::Case| case.state() == v1::CaseState::Draft || case.reason == "Приём прерван";
+            // A refused reception keeps its drafts for the next attempt, and may have dropped those of earlier objects.
+            let was_draft =
+                |id: &str| before.iter().any(|old| old.case_id == id && old.state() == v1::CaseState::Draft);
+            let is_draft = |case: &v1::Case| {
+                case.state() == v1::CaseState::Draft
+                    || case.reason == "Приём прерван" && was_draft(&case.case_id)
+            };
             let is_filed = |case: &&v1::Case| !route.contains("/reception/") || !is_draft(case);
             if page.status >= 400 && self.cases.iter().filter(is_filed).ne(before.iter().filter(is_filed)) {
                 self.fail(format!("a refusal changes a case: {route}"));

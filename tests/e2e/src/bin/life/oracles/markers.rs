@@ -245,7 +245,7 @@ impl Walk {
                 self.fail(format!("the privacy search misses a person in: {kind}"));
             }
         }
-        let mut left_to_office = Vec::new();
+        let mut left_to_office = BTreeMap::new();
         for person in &found {
             let search = v1::FindPersonRecordsRequest { read: None, person: people::snils(*person) };
             let now = centre.admin().call(search).await.expect("a search");
@@ -255,8 +255,9 @@ impl Walk {
             if let Err(error) = oknoctl(&centre.cluster, &erase).await.result() {
                 self.refused("privacy request erase", &error);
                 // Another party's request has erased the case, and the search and the refusal name the reception that is left.
-                if error.contains("parked reception") && now.copies.iter().any(|copy| copy.kind == "draft") {
-                    left_to_office.push(surname(*person));
+                if error.contains("parked reception") {
+                    let drafts = now.copies.iter().filter(|copy| copy.kind == "draft").count();
+                    left_to_office.insert(surname(*person), drafts as u64);
                 }
             }
         }
@@ -272,8 +273,11 @@ impl Walk {
             found.into_iter().filter(|_| !is_kept).map(|person| ("person", surname(person))).chain(files),
         ) {
             *centre.coverage.comparisons.entry("erased markers").or_default() += 1;
-            let mut kinds = Self::holders(centre, &marker).await;
-            kinds.retain(|kind| kind != "row Body" || !left_to_office.contains(&marker));
+            let mut rows = centre.rows(marker.trim_start_matches('М')).await;
+            // A reception's text is one body.
+            let drafts = left_to_office.get(&marker).copied().unwrap_or(0);
+            rows.retain(|kind, (count, _)| kind != "row Body" || *count > drafts);
+            let kinds = Vec::from_iter(rows.into_keys());
             if !kinds.is_empty() {
                 self.fail(format!("an erased {what} stays in: {}", kinds.join(", ")));
             }
