@@ -65,10 +65,12 @@ for_python() {
     python3 -c 'import ensurepip, venv' >/dev/null 2>&1 || missing="$missing python3-venv"
 }
 
-# The checks of pages come from npm.
+# The Node example and the checks of pages need Node.js 26, which the distributions do not have.
 for_node() {
-    have node || missing="$missing nodejs"
-    have npm || missing="$missing npm"
+    if ! have npm || ! node -e 'process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)' 2>/dev/null; then
+        echo "setup: the tests need Node.js 26 with npm. Install it from https://nodejs.org." >&2
+        exit 1
+    fi
 }
 
 # The builds of Firefox on conda-forge use these libraries of the system.
@@ -300,7 +302,7 @@ if have apt-get && [ -n "$missing$unpacked$(available $optional)" ]; then
 fi
 if [ -n "$missing$unpacked" ]; then
     echo "setup: these packages are missing (Debian's names):$missing$unpacked" >&2
-    have apt-get || [ "$group" = gost ] || echo "setup: Fedora: gcc-c++ make protobuf-compiler clang-devel python3 chromium chromedriver npm poppler-utils qpdf vips-tools vips-heif netpbm-progs dejavu-sans-fonts libtiff-tools zbar; Arch: base-devel protobuf clang python chromium npm poppler qpdf libvips libheif netpbm ttf-dejavu libtiff zbar" >&2
+    have apt-get || [ "$group" = gost ] || echo "setup: Fedora: gcc-c++ make protobuf-compiler clang-devel python3 chromium chromedriver poppler-utils qpdf vips-tools vips-heif netpbm-progs dejavu-sans-fonts libtiff-tools zbar; Arch: base-devel protobuf clang python chromium poppler qpdf libvips libheif netpbm ttf-dejavu libtiff zbar" >&2
     exit 1
 fi
 if [ "$group" = run ] && ! sh "$0" gost; then

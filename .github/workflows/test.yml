@@ -14,7 +14,7 @@ jobs:
         target: [lint, test-e2e, test-crates, test-doc, test-simulator, test-limits, test-drills]
     runs-on: ubuntu-latest
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --init
     timeout-minutes: 120
     env:
@@ -22,6 +22,9 @@ jobs:
       CARGO_TARGET_DIR: /tmp/target
     steps:
       - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make ${{ matrix.target }}
       - if: failure()

@@ -20,20 +20,22 @@ use std::{error::Error, fmt::Write as _};
 use uuid::Uuid;
 
 impl Runner for World {
-    fn run(&mut self, command: &Command) -> Result<String, Box<dyn Error>> {
+    type Command = Command;
+
+    fn run(&mut self, command: &Command, _: &goldenscript::Context) -> Result<String, Box<dyn Error>> {
         let mut args = command.consume_args();
-        let mut id = || -> Result<u64, Box<dyn Error>> { args.next_pos().ok_or("which node?")?.parse() };
+        let mut id = || -> Result<u64, Box<dyn Error>> { Ok(args.next_pos().ok_or("which node?")?.parse()?) };
         match command.name.as_str() {
             // nodes COUNT [pinned=false]
             "nodes" => {
                 let count = id()?;
-                let pinned = args.lookup_parse("pinned")?.unwrap_or(true);
+                let pinned = args.take_key("pinned").map(str::parse).transpose()?.unwrap_or(true);
                 self.add_nodes(count, pinned);
             }
             // pin NODE…: writes all incarnations to the node's identity
             "pin" => {
                 let pins: Vec<_> = self.nodes.keys().map(|i| (*i, Uuid::from_u128(u128::from(*i)))).collect();
-                for arg in args.rest_pos() {
+                while let Some(arg) = args.next_pos() {
                     let id = arg.parse()?;
                     let n = self.nodes.get_mut(&id).ok_or("no such node")?;
                     n.identity.update(|r| r.pins.clone_from(&pins))?;
@@ -54,7 +56,7 @@ impl Runner for World {
             // tick [TIMES] [node=N]
             "tick" => {
                 let times = args.next_pos().map_or(Ok(1), |a| a.parse::<u64>())?;
-                let only = args.lookup_parse("node")?;
+                let only = args.take_key("node").map(str::parse).transpose()?;
                 for _ in 0..times {
                     self.tick(only);
                 }
@@ -62,20 +64,17 @@ impl Runner for World {
             // propose NODE LANE SEQ DATA… [term=T]: submits the proposals as one batch
             "propose" => {
                 let (node, lane, seq) = (id()?, id()?, id()?);
-                let data = args.rest_pos();
+                let data = Vec::from_iter(std::iter::from_fn(|| args.next_pos()));
                 let term = args
-                    .lookup_parse("term")?
+                    .take_key("term")
+                    .map(str::parse)
+                    .transpose()?
                     .unwrap_or_else(|| self.nodes[&node].driver.as_ref().map_or(0, Driver::term));
                 let lane = Lane { shard: 0, activation: lane };
                 let proposals = data
                     .iter()
                     .zip(seq..)
-                    .map(|(d, seq)| Proposal {
-                        lane,
-                        seq,
-                        term,
-                        data: Bytes::copy_from_slice(d.value.as_bytes()),
-                    })
+                    .map(|(d, seq)| Proposal { lane, seq, term, data: Bytes::copy_from_slice(d.as_bytes()) })
                     .collect();
                 self.feed(node, vec![Event::Propose(proposals)]);
             }
@@ -98,7 +97,7 @@ impl Runner for World {
             // transfer NODE [to=N]
             "transfer" => {
                 let node = id()?;
-                let to = args.lookup_parse("to")?;
+                let to = args.take_key("to").map(str::parse).transpose()?;
                 self.feed(node, vec![Event::Transfer { ticket: 1, why: to.into() }]);
             }
             "stop-intake" => {
@@ -165,15 +164,15 @@ impl Runner for World {
             // inject TO from=N kind=… [term=…] [index=…] [commit=…] [entry=…]
             "inject" => {
                 let to = id()?;
-                let from = args.lookup_parse("from")?.ok_or("from whom?")?;
-                let term = args.lookup_parse("term")?.unwrap_or(0);
+                let from = args.take_key("from").map(str::parse).transpose()?.ok_or("from whom?")?;
+                let term = args.take_key("term").map(str::parse).transpose()?.unwrap_or(0);
                 let mut m = Message { to, from, term, ..Message::default() };
-                m.index = args.lookup_parse("index")?.unwrap_or(0);
-                m.commit = args.lookup_parse("commit")?.unwrap_or(0);
-                if let Some(index) = args.lookup_parse("entry")? {
+                m.index = args.take_key("index").map(str::parse).transpose()?.unwrap_or(0);
+                m.commit = args.take_key("commit").map(str::parse).transpose()?.unwrap_or(0);
+                if let Some(index) = args.take_key("entry").map(str::parse).transpose()? {
                     m.entries.push(Entry { index, term, ..Entry::default() });
                 }
-                let kind: String = args.lookup_parse("kind")?.ok_or("what kind?")?;
+                let kind: String = args.take_key("kind").map(str::parse).transpose()?.ok_or("what kind?")?;
                 m.set_msg_type(match kind.as_str() {
                     "heartbeat" => MessageType::MsgHeartbeat,
                     "append" => MessageType::MsgAppend,
@@ -184,7 +183,7 @@ impl Runner for World {
                     "timeout-now" => MessageType::MsgTimeoutNow,
                     other => return Err(format!("kind {other}?").into()),
                 });
-                let link = args.lookup_parse("link")?.unwrap_or(from);
+                let link = args.take_key("link").map(str::parse).transpose()?.unwrap_or(from);
                 self.feed(to, vec![Event::Messages { from: link, messages: vec![m] }]);
             }
             "log" => {
@@ -207,7 +206,7 @@ impl Runner for World {
             }
             other => return Err(format!("unknown command {other}").into()),
         }
-        args.reject_rest()?;
+        args.reject_next()?;
         Ok(std::mem::take(&mut self.out))
     }
 }

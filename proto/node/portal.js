@@ -1,13 +1,12 @@
 // The tutorial's portal on stock libraries: node portal.js FOLDER ENDPOINTS OFFICE WORDS ORDER SCAN
 // FOLDER has ca.pem, cert.pem and key.pem. ENDPOINTS lists IPv4 addresses with their ports, between commas.
-const { createHash } = require("node:crypto");
+const { createHash, randomUUIDv7 } = require("node:crypto");
 const fs = require("node:fs");
 const path = require("node:path");
 const tls = require("node:tls");
 const { promisify } = require("node:util");
 const grpc = require("@grpc/grpc-js");
 const { loadSync } = require("@grpc/proto-loader");
-const { v7 } = require("uuid");
 
 const [folder, endpoints, office, words, order, scan] = process.argv.slice(2);
 const contract = path.join(__dirname, "..");
@@ -32,7 +31,7 @@ const options = {
 const stub = (service, target = endpoints) => new v1[service](`ipv4:${target}`, credentials, options);
 const call = (client, method, request) => promisify(client[method]).call(client, request, { deadline: Date.now() + 30000 });
 // The channel repeats calls by itself, so no attempt may claim to be the first.
-const meta = () => ({ requestId: v7(), attempt: 2 });
+const meta = () => ({ requestId: randomUUIDv7(), attempt: 2 });
 const [catalogue, applications, cases, scans, contents] = ["Catalogue", "Application", "Case", "Scan", "File"].map((name) => stub(`${name}Service`));
 const sha256 = (data) => createHash("sha256").update(data).digest("hex");
 

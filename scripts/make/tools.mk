@@ -19,7 +19,7 @@ install-tool = micromamba create --yes --quiet --prefix $(1) --override-channels
 	|| { $(call cargo-install,$(1),$(2)@$(3)); }
 
 setup: ## install what is needed to build and run Okno
-	@command -v cargo >/dev/null || { echo "setup: cargo is missing. Install Rust 1.95 with rustup (https://rustup.rs)." >&2; exit 1; }
+	@command -v cargo >/dev/null || { echo "setup: cargo is missing. Install Rust 1.100 with rustup (https://rustup.rs)." >&2; exit 1; }
 	@sh scripts/setup.sh
 	@sh scripts/native.sh "$(ROCKSDB_LIB_DIR)" "$(ROCKSDB_SOURCE_BUILD)"
 	@sh scripts/checkout.sh "$(CARGO_TARGET_DIR)"

@@ -65,7 +65,7 @@ impl Link {
         // The last error logged for each address, to avoid repeating it while they are tried in turn.
         let mut logged = BTreeMap::new();
         let mut lost_at = None;
-        for number in 1.. {
+        for number in 1..=u64::MAX {
             let began = Instant::now();
             let address = self.addresses.current();
             let (why, is_port_closed) = match self.connect(&address).await {

@@ -8,9 +8,11 @@ use okno_storage::members::MemberChange;
 use std::error::Error;
 
 impl Runner for World {
-    fn run(&mut self, command: &Command) -> Result<String, Box<dyn Error>> {
+    type Command = Command;
+
+    fn run(&mut self, command: &Command, _: &goldenscript::Context) -> Result<String, Box<dyn Error>> {
         let mut args = command.consume_args();
-        let mut id = || -> Result<u64, Box<dyn Error>> { args.next_pos().ok_or("which node?")?.parse() };
+        let mut id = || -> Result<u64, Box<dyn Error>> { Ok(args.next_pos().ok_or("which node?")?.parse()?) };
         match command.name.as_str() {
             // nodes COUNT: creates the founders
             "nodes" => {
@@ -36,7 +38,7 @@ impl Runner for World {
             // tick [TIMES] [node=N]
             "tick" => {
                 let times = args.next_pos().map_or(Ok(1), |a| a.parse::<u64>())?;
-                let only = args.lookup_parse("node")?;
+                let only = args.take_key("node").map(str::parse).transpose()?;
                 for _ in 0..times {
                     self.tick(only);
                 }
@@ -61,26 +63,27 @@ impl Runner for World {
             // in the same turn
             "add" | "promote" | "remove" => {
                 let (node, node_id) = (id()?, id()?);
-                let dry = args.lookup_parse("dry")?.unwrap_or(false);
+                let dry = args.take_key("dry").map(str::parse).transpose()?.unwrap_or(false);
                 let change = match command.name.as_str() {
                     "add" => add(node_id),
                     "promote" => MemberChange::Promote { node_id },
                     _ => MemberChange::Remove { node_id },
                 };
-                let after = args.lookup_parse("after")?.unwrap_or(0);
+                let after = args.take_key("after").map(str::parse).transpose()?.unwrap_or(0);
                 self.change(node, change, dry, after);
             }
             // move NODE ID ADDRESS: asks NODE to change a member's address
             "move" => {
                 let (node, node_id) = (id()?, id()?);
-                let address = args.next_pos().ok_or("where to?")?.value.clone();
+                let address = args.next_pos().ok_or("where to?")?.to_owned();
                 let change = MemberChange::Move { addresses: [(node_id, address)].into(), term: 0 };
                 self.change(node, change, false, 0);
             }
             // tell NODE ADDRESS…: gives a stopped node the members' new addresses, starting with node 1
             "tell" => {
                 let node = id()?;
-                let addresses = (1..).zip(args.rest_pos().iter().map(|a| a.value.clone())).collect();
+                let addresses =
+                    (1..).zip(std::iter::from_fn(|| args.next_pos()).map(str::to_owned)).collect();
                 self.set_overrides(node, addresses);
             }
             // pile NODE TIMES: runs TIMES turns with one proposal each before delivering anything
@@ -106,7 +109,7 @@ impl Runner for World {
             // transfer NODE to=N
             "transfer" => {
                 let node = id()?;
-                let to = args.lookup_parse("to")?;
+                let to = args.take_key("to").map(str::parse).transpose()?;
                 self.feed(node, vec![Event::Transfer { ticket: 1, why: to.into() }]);
                 self.deliver();
             }
@@ -169,7 +172,7 @@ impl Runner for World {
             }
             other => return Err(format!("unknown command {other}").into()),
         }
-        args.reject_rest()?;
+        args.reject_next()?;
         Ok(std::mem::take(&mut self.out))
     }
 }

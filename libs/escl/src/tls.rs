@@ -21,7 +21,7 @@ pub struct Pinned {
 
 /// Returns a configuration that trusts the certificate with this fingerprint in hexadecimal, and its verifier.
 pub fn pinned(fingerprint: &str) -> Result<(ClientConfig, Arc<Pinned>), Error> {
-    let provider = Arc::new(crypto::ring::default_provider());
+    let provider = okno_pki::provider();
     let verifier = Arc::new(Pinned {
         fingerprint: fingerprint.to_owned(),
         algorithms: provider.signature_verification_algorithms,

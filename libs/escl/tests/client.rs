@@ -198,13 +198,12 @@ async fn https_trusts_only_the_listed_certificate() {
     let own = rcgen::generate_simple_self_signed(["scanner.invalid".to_owned()]).unwrap();
     let fingerprint = hex::encode(Sha256::digest(own.cert.der()));
     let key = rustls::pki_types::PrivateKeyDer::Pkcs8(own.signing_key.serialize_der().into());
-    let config =
-        rustls::ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-            .with_safe_default_protocol_versions()
-            .unwrap()
-            .with_no_client_auth()
-            .with_single_cert(vec![own.cert.der().clone()], key)
-            .unwrap();
+    let config = rustls::ServerConfig::builder_with_provider(okno_pki::provider())
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_no_client_auth()
+        .with_single_cert(vec![own.cert.der().clone()], key)
+        .unwrap();
     let (listener, plain) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), device.socket());
     let address = format!("https://{}/eSCL", listener.local_addr().unwrap());
     let acceptor = tokio_rustls::TlsAcceptor::from(Arc::new(config));

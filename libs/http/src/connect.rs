@@ -38,7 +38,7 @@ pub fn tls_config(
     for certificate in authorities {
         roots.add(certificate)?;
     }
-    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+    let builder = ClientConfig::builder_with_provider(okno_pki::provider())
         .with_safe_default_protocol_versions()?
         .with_root_certificates(roots);
     Ok(match identity {

@@ -106,7 +106,7 @@ fn sections(bytes: &[u8], what: &str, wanted: SectionKind) -> Result<Vec<Vec<u8>
 /// Decodes a PEM file to text with each line trimmed. Returns `None` if the file is DER.
 fn text(bytes: &[u8]) -> Option<String> {
     let wide = |units: &[u8], read: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = units.chunks_exact(2).map(|pair| read([pair[0], pair[1]])).collect();
+        let units: Vec<u16> = units.as_chunks().0.iter().copied().map(read).collect();
         String::from_utf16_lossy(&units)
     };
     let text = match bytes {

@@ -31,9 +31,16 @@ use std::{sync::Arc, time::SystemTime};
 
 /// Returns the process's default crypto provider if `main` installed one, and ring's otherwise.
 pub fn provider() -> Arc<rustls::crypto::CryptoProvider> {
-    rustls::crypto::CryptoProvider::get_default()
-        .cloned()
-        .unwrap_or_else(|| Arc::new(rustls::crypto::ring::default_provider()))
+    rustls::crypto::CryptoProvider::get_default().cloned().unwrap_or_else(|| Arc::new(ring_provider()))
+}
+
+/// Returns the provider that Okno's programs install.
+#[expect(
+    deprecated,
+    reason = "ring has no post-quantum key exchange, but it is the only provider that deny.toml allows"
+)]
+pub fn ring_provider() -> rustls::crypto::CryptoProvider {
+    rustls::crypto::ring::default_provider()
 }
 
 /// Returns the current time in Unix seconds, the unit of all certificate times.

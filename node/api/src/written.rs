@@ -13,7 +13,7 @@ pub fn moment(directory: &Directory, office: &str, at_ms: i64) -> String {
     let offset = directory.office(office).map_or(0, |office| office.utc_offset_minutes);
     let local = Timestamp::from_millisecond(at_ms.saturating_add(i64::from(offset) * MINUTE_MS));
     local
-        .map(|local| local.to_zoned(TimeZone::UTC).strftime("%d.%m.%Y %H:%M").to_string())
+        .map(|local| local.to_zoned_datetime(TimeZone::UTC).strftime("%d.%m.%Y %H:%M").to_string())
         .unwrap_or_default()
 }
 

@@ -393,7 +393,7 @@ impl DemoClient {
         fixtures::add_payees(&mut files);
         okno_client::trial_calendars::extend(
             &mut files,
-            jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC).year(),
+            jiff::Timestamp::now().to_zoned_datetime(jiff::tz::TimeZone::UTC).year(),
         );
         self.read(proto::LoadCatalogueRequest { meta: None, files, confirm: false }).await
     }

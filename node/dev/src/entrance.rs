@@ -14,7 +14,7 @@ use axum::{
     response::{AppendHeaders, IntoResponse, Redirect, Response},
     routing::get,
 };
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use okno_client::{Client, v1::AccountKind};
 use okno_text::{Language, Role};
 use std::{net::Ipv4Addr, sync::Arc};
@@ -103,13 +103,13 @@ async fn enter(State((entrance, _)): Shared, Path((tag, who)): Path<(String, Str
     }
 }
 
-async fn show(State((entrance, port)): Shared, Path(tag): Path<String>) -> Markup {
+async fn show(State((entrance, port)): Shared, Path(tag): Path<String>) -> Html {
     let l = Language::from_header(Some(tag.as_bytes()));
     let (tag, home, title) = (l.tag(), &entrance.home, l.t("Okno: учебный МФЦ", "The Okno demo"));
     let devices =
         [("kiosk", l.t("Терминал выдачи талонов", "Ticket kiosk")), ("board", l.t("Табло", "Hall board"))];
     html! { (DOCTYPE) html lang=(tag) {
-        head { meta charset="utf-8"; meta name="viewport" content="width=device-width"; title { (title) } style { (PreEscaped(STYLE)) } }
+        head { meta charset="utf-8"; meta name="viewport" content="width=device-width"; title { (title) } style { (Html::from_already_escaped_const(STYLE)) } }
         body { main {
             h1 { (title) }
             p { a href={ "/" (l.other().tag()) } lang=(l.other().tag()) { (l.t("English", "По-русски")) } }

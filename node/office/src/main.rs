@@ -9,7 +9,7 @@ static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 fn main() -> ExitCode {
     okno_program::start!();
     // This must come first, because all TLS code uses the process-wide provider.
-    if rustls::crypto::ring::default_provider().install_default().is_err() {
+    if okno_pki::ring_provider().install_default().is_err() {
         eprintln!("okno-office: another cryptography provider is installed");
         return ExitCode::FAILURE;
     }

@@ -21,7 +21,7 @@ static ALLOCATOR_OPTIONS: &u8 = &match cfg!(debug_assertions) {
 fn main() -> ExitCode {
     okno_program::start!();
     // Install the crypto provider first, because all TLS code uses the process-wide default.
-    if rustls::crypto::ring::default_provider().install_default().is_err() {
+    if okno_pki::ring_provider().install_default().is_err() {
         eprintln!("okno: another cryptography provider is installed");
         return ExitCode::FAILURE;
     }

@@ -39,7 +39,7 @@ fn with_warning(page: &str) -> String {
             "Chromium " (CHROMIUM_MIN) ", Firefox " (FIREFOX_MIN) "."
         }
     };
-    page.replacen("<main ", &format!("{}<main ", warning.0), 1)
+    page.replacen("<main ", &format!("{}<main ", warning.into_string()), 1)
 }
 
 /// Middleware that adds the warning to the pages of an outdated browser. It skips downloads, and pages that
@@ -88,7 +88,7 @@ mod tests {
     #[test]
     fn the_warning_is_in_the_language_of_the_page() {
         for (l, text) in [(Language::Russian, "устарел"), (Language::English, "out of date")] {
-            let warned = with_warning(&page::bare(l, "", html! {}).0);
+            let warned = with_warning(&page::bare(l, "", html! {}).into_string());
             assert!(warned.contains(text) && warned.contains("Firefox 102.</p><main "), "{warned}");
         }
         assert_eq!(with_warning("<p>a fragment</p>"), "<p>a fragment</p>");

@@ -17,7 +17,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{Method, StatusCode, header};
-use maud::{Markup, html};
+use maud::{Html, html};
 use okno_client::{CallError, Class, pager::TooManyPages, reason};
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -39,7 +39,7 @@ pub struct PageError {
 pub type PageResult<T = Response> = Result<T, PageError>;
 
 /// Returns the data of an optional section, or empty data and the note of [`PageError::unloaded`].
-pub fn optional<T: Default>(loaded: PageResult<T>, what: &str) -> (T, Markup) {
+pub fn optional<T: Default>(loaded: PageResult<T>, what: &str) -> (T, Html) {
     match loaded {
         Ok(data) => (data, html! {}),
         Err(error) => (T::default(), error.unloaded(what)),
@@ -132,7 +132,7 @@ impl PageError {
 
     /// Renders the note that stands for an optional section, so that a failure does not look like "nothing there". It is
     /// empty if this user, this release or an offline office has no such section.
-    pub fn unloaded(&self, what: &str) -> Markup {
+    pub fn unloaded(&self, what: &str) -> Html {
         html! { @if self.status.is_server_error() && !self.needs_link() {
             p.note.unprinted.unloaded role="status" {
                 (self.l.t("Не удалось загрузить ", "Could not load ")) (what) (self.l.t(". Обновите страницу.", ". Reload the page."))
@@ -148,7 +148,7 @@ impl PageError {
     }
 
     /// Renders the message alone, in the element that the script moves above the submitted form.
-    pub fn message(&self) -> Markup {
+    pub fn message(&self) -> Html {
         html! {
             div #trouble role="alert" data-reason=(self.reason) {
                 p { (self.text) }
@@ -160,7 +160,7 @@ impl PageError {
     }
 
     /// Renders the message with a link to `home`. `posted` says that the user came from a form.
-    fn content(&self, home: &str, posted: bool) -> Markup {
+    fn content(&self, home: &str, posted: bool) -> Html {
         let l = self.l;
         html! {
             h1 { (self.title()) }

@@ -81,7 +81,7 @@ async fn serve(State(app): State<Arc<App>>, visit: Visit, mut request: Request) 
 }
 
 /// Renders the link to the section about the present page, if the manual is installed.
-pub fn link(visit: &Visit, path: &str) -> Markup {
+pub fn link(visit: &Visit, path: &str) -> Html {
     let is_installed =
         visit.app.settings.manual.as_ref().is_some_and(|site| site.join("index.html").is_file());
     html! { @if is_installed {

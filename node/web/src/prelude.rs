@@ -20,6 +20,6 @@ pub(crate) use axum::{
     extract::{Path, Query},
     response::{IntoResponse, Redirect, Response},
 };
-pub(crate) use maud::{Markup, html};
+pub(crate) use maud::{Html, html};
 pub(crate) use okno_client::{reason, v1};
 pub(crate) use serde::Deserialize;

@@ -49,12 +49,11 @@ impl TlsFiles {
         let loaded =
             LoadedKey { key: Arc::new(self.load()?), modified: self.modified(), checked_at: Instant::now() };
         let resolver = ReloadingResolver { files: self, loaded: Mutex::new(loaded) };
-        let mut config =
-            ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-                .with_safe_default_protocol_versions()
-                .map_err(|error| error.to_string())?
-                .with_no_client_auth()
-                .with_cert_resolver(Arc::new(resolver));
+        let mut config = ServerConfig::builder_with_provider(okno_pki::provider())
+            .with_safe_default_protocol_versions()
+            .map_err(|error| error.to_string())?
+            .with_no_client_auth()
+            .with_cert_resolver(Arc::new(resolver));
         // WebSockets need HTTP/1.1.
         config.alpn_protocols = vec![b"http/1.1".to_vec()];
         Ok(Arc::new(config))

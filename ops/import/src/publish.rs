@@ -103,7 +103,7 @@ impl<C: Catalogue> Import<'_, C> {
         }
         let present = self.catalogue.call(v1::ListServiceSummariesRequest::default()).await?.services;
         let codes: BTreeSet<&str> = present.iter().map(|service| service.code.as_str()).collect();
-        let today = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC).date();
+        let today = jiff::Timestamp::now().to_zoned_datetime(jiff::tz::TimeZone::UTC).date();
         let mut overlay = Overlay { options, authorities, present: &present, today };
         let (mut batch, mut bytes) = (Vec::new(), 0);
         for draft in &plan.drafts {

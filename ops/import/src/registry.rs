@@ -98,7 +98,9 @@ fn of_passport(passport: Node<'_, '_>, notes: &mut Notes) -> Vec<Entry> {
         );
         return Vec::new();
     }
-    if !["", "PUBLISHED"].contains(&&*status) || ended.is_some_and(|day| day < jiff::Zoned::now().date()) {
+    if !["", "PUBLISHED"].contains(&&*status)
+        || ended.is_some_and(|day| day < jiff::ZonedDateTime::now().date())
+    {
         let ru = "в реестре услуга не опубликована или снята: если она есть в каталоге, закройте приём";
         notes.not_taken(
             &place,

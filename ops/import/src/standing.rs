@@ -65,7 +65,7 @@ impl Standing {
     /// `day` is the date in the cell, if it has one.
     pub fn of_ended(text: &str, day: Option<Date>) -> Self {
         match day {
-            Some(day) if day >= jiff::Zoned::now().date() => Self::Ending,
+            Some(day) if day >= jiff::ZonedDateTime::now().date() => Self::Ending,
             _ if !text.contains(char::is_alphanumeric)
                 || typed::is_absent(text)
                 || YES_NO.find(text) == Some(false) =>

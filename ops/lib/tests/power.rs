@@ -43,15 +43,17 @@ impl Script {
 }
 
 impl Runner for Script {
-    fn run(&mut self, command: &Command) -> Result<String, Box<dyn Error>> {
+    type Command = Command;
+
+    fn run(&mut self, command: &Command, _: &goldenscript::Context) -> Result<String, Box<dyn Error>> {
         let mut args = command.consume_args();
         let mut out = String::new();
         match command.name.as_str() {
             // `supplies N… [needs=M]`: restarts the policy with UPSs that feed N power units each.
             "supplies" => {
-                let needs = args.lookup_parse("needs")?.unwrap_or(1);
+                let needs = args.take_key("needs").map(str::parse).transpose()?.unwrap_or(1);
                 let units: Vec<u32> =
-                    args.rest_pos().iter().map(|arg| arg.parse()).collect::<Result<_, _>>()?;
+                    std::iter::from_fn(|| args.next_pos()).map(str::parse).collect::<Result<_, _>>()?;
                 *self = Self { policy: policy(&units, needs), now_ms: BEGAN_MS };
             }
             // These commands report one poll result per second, for one second unless `for` is given:
@@ -59,16 +61,16 @@ impl Runner for Script {
             // - `says WORD… [ups=a] [charge=N] [runtime=N] [for=SECONDS]`
             // - `silent stale|gone|unreachable [ups=a] [for=SECONDS]`
             "says" | "silent" => {
-                let ups: char = args.lookup_parse("ups")?.unwrap_or('a');
+                let ups: char = args.take_key("ups").map(str::parse).transpose()?.unwrap_or('a');
                 let index = usize::try_from(u32::from(ups) - u32::from('a'))?;
-                let seconds: u64 = args.lookup_parse("for")?.unwrap_or(1);
+                let seconds: u64 = args.take_key("for").map(str::parse).transpose()?.unwrap_or(1);
                 let mut variables = BTreeMap::new();
                 for (argument, name) in [("charge", "battery.charge"), ("runtime", "battery.runtime")] {
-                    if let Some(value) = args.lookup_parse::<String>(argument)? {
+                    if let Some(value) = args.take_key(argument).map(str::to_owned) {
                         variables.insert(name.to_owned(), value);
                     }
                 }
-                let words: Vec<String> = args.rest_pos().iter().map(|arg| arg.value.clone()).collect();
+                let words: Vec<String> = std::iter::from_fn(|| args.next_pos()).map(str::to_owned).collect();
                 let outcome = if command.name == "says" {
                     variables.insert("ups.status".to_owned(), words.join(" "));
                     PollOutcome::Reading(Reading::of(&variables))
@@ -96,7 +98,7 @@ impl Runner for Script {
             }
             other => return Err(format!("unknown command {other}").into()),
         }
-        args.reject_rest()?;
+        args.reject_next()?;
         Ok(out)
     }
 }

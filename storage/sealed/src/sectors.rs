@@ -80,7 +80,7 @@ impl<M: StorageBackend> Sectors<M> {
 
     fn read_sectors(&self, first: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.medium.read(HEADER_BYTES + first * SECTOR as u64, out)?;
-        for (number, sector) in (first..).zip(out.chunks_exact_mut(SECTOR)) {
+        for (number, sector) in (first..).zip(out.as_chunks_mut::<SECTOR>().0) {
             if sector.iter().any(|byte| *byte != 0) {
                 self.cipher.decrypt_sector(sector, get_tweak_default(number.into()));
             }

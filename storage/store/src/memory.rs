@@ -13,7 +13,7 @@ use crate::{
     identity::IdentityMedium,
 };
 use bytes::Bytes;
-use parking_lot::{Mutex, RwLock};
+use parking_lot::{Mutex, RecursiveRwLock};
 use std::{
     collections::{BTreeMap, VecDeque},
     ops::Bound,
@@ -80,7 +80,7 @@ struct Inner {
 
 #[derive(Default)]
 struct Shared {
-    inner: RwLock<Inner>,
+    inner: RecursiveRwLock<Inner>,
     /// The number of live views at each sequence number. Lock it after `inner`, never before.
     views: Mutex<BTreeMap<u64, usize>>,
 }
@@ -121,7 +121,7 @@ impl MemoryEngine {
             };
         }
         let inner = Inner { sequence: inner.sequence, live, ..Inner::default() };
-        Self(Arc::new(Shared { inner: RwLock::new(inner), ..Shared::default() }))
+        Self(Arc::new(Shared { inner: RecursiveRwLock::new(inner), ..Shared::default() }))
     }
 
     /// Returns the number of keys in a column family, for tests and statistics.
@@ -197,11 +197,11 @@ impl Read for MemoryEngine {
 /// Reads take the lock recursively, so that a visitor may itself read; a visitor must not write.
 impl Shared {
     fn get(&self, cf: Cf, key: &[u8], sequence: u64) -> Option<Bytes> {
-        self.inner.read_recursive().live[cf as usize].get(key).and_then(|v| v.at(sequence)).cloned()
+        self.inner.read().live[cf as usize].get(key).and_then(|v| v.at(sequence)).cloned()
     }
 
     fn scan(&self, cf: Cf, from: &[u8], to: &[u8], sequence: u64, visit: Visit<'_>) {
-        let inner = self.inner.read_recursive();
+        let inner = self.inner.read();
         let Some(range) = bounds(from, to) else { return };
         for (key, versions) in inner.live[cf as usize].range::<[u8], _>(range) {
             if let Some(value) = versions.at(sequence)
@@ -213,7 +213,7 @@ impl Shared {
     }
 
     fn scan_back(&self, cf: Cf, from: &[u8], to: &[u8], sequence: u64, visit: Visit<'_>) {
-        let inner = self.inner.read_recursive();
+        let inner = self.inner.read();
         let Some(range) = bounds(from, to) else { return };
         for (key, versions) in inner.live[cf as usize].range::<[u8], _>(range).rev() {
             if let Some(value) = versions.at(sequence)
@@ -271,7 +271,7 @@ impl Engine for MemoryEngine {
     }
 
     fn view(&self) -> Arc<dyn Read> {
-        let inner = self.0.inner.read_recursive();
+        let inner = self.0.inner.read();
         let sequence = inner.sequence;
         *self.0.views.lock().entry(sequence).or_default() += 1;
         Arc::new(MemoryView { shared: self.0.clone(), sequence })

@@ -38,7 +38,7 @@ mod armed {
 
     /// Counts a lookup or a scan, and fails if it is the chosen one.
     pub fn next_read() -> Result<(), StorageError> {
-        if IS_IN_CALL.get() && LEFT.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)) == Ok(1) {
+        if IS_IN_CALL.get() && LEFT.try_update(Relaxed, Relaxed, |left| left.checked_sub(1)) == Ok(1) {
             return Err(StorageError::Engine("a test has failed this read".into()));
         }
         Ok(())

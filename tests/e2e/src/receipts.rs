@@ -60,7 +60,7 @@ pub fn rating_rules() -> proto::LoadMarkRulesRequest {
 /// Builds a request for the rating summary from yesterday to tomorrow in UTC, which includes any office's
 /// current day.
 pub fn rating_summary(office: &str) -> proto::GetMarkSummaryRequest {
-    let today = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC).date();
+    let today = jiff::Timestamp::now().to_zoned_datetime(jiff::tz::TimeZone::UTC).date();
     let [from, to] = [today.yesterday(), today.tomorrow()].map(|day| day.expect("a day").to_string());
     proto::GetMarkSummaryRequest { read: None, office: office.into(), from, to }
 }

@@ -4,7 +4,7 @@
 //! node, backup and office server has the same one. No method returns it, and it is never printed.
 
 use crate::{digest::sha256, ids::TicketRef};
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 use std::fmt;

@@ -23,7 +23,7 @@ pub const OFFSET_MINUTES: std::ops::RangeInclusive<i32> = -12 * 60..=14 * 60;
 pub fn local_date(at_ms: i64, offset_minutes: i32) -> Date {
     let shifted = at_ms.saturating_add(i64::from(offset_minutes) * MINUTE_MS);
     Timestamp::from_millisecond(shifted).map_or(if at_ms < 0 { Date::MIN } else { Date::MAX }, |moment| {
-        moment.to_zoned(TimeZone::fixed(Offset::UTC)).date()
+        moment.to_zoned_datetime(TimeZone::fixed(Offset::UTC)).date()
     })
 }
 

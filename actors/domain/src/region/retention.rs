@@ -107,7 +107,7 @@ impl Period {
             Self::Months(count) => Span::new().try_months(count),
             Self::Years(count) => Span::new().try_years(count),
         };
-        let since = Timestamp::from_millisecond(since_ms).ok()?.to_zoned(TimeZone::UTC);
+        let since = Timestamp::from_millisecond(since_ms).ok()?.to_zoned_datetime(TimeZone::UTC);
         Some(since.checked_add(span.ok()?).ok()?.timestamp().as_millisecond() + DAY_MS)
     }
 

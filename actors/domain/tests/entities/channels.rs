@@ -266,7 +266,7 @@ fn verdict(channel: &Channel, names: &Names, text: &str) -> Result<Verdict, Box<
     let mut word = || words.next().unwrap_or_default().to_owned();
     let (said, id, text, more) = (word(), message_id(names, &word()), word(), word());
     let last = word();
-    let body = Some(Content(more.clone().into_bytes())).filter(|_| !more.is_empty());
+    let body = (!more.is_empty()).then(|| Content(more.clone().into_bytes()));
     let said = match said.as_str() {
         "complete" => VerdictKind::Complete { summary: text, body },
         "fail" => VerdictKind::Fail {

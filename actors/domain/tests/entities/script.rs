@@ -82,10 +82,9 @@ pub struct Args<'a> {
 
 impl<'a> Args<'a> {
     fn of(command: &'a Command) -> Self {
-        let keys =
-            command.args.iter().filter_map(|arg| arg.key.as_deref().map(|key| (key, arg.value.as_str())));
-        let positions: Vec<_> =
-            command.args.iter().filter(|arg| arg.key.is_none()).map(|arg| arg.value.as_str()).collect();
+        let mut args = command.consume_args();
+        let positions = Vec::from_iter(std::iter::from_fn(|| args.next_pos()));
+        let keys = std::iter::from_fn(|| args.next_key());
         Self { keys: keys.collect(), positions: positions.into_iter() }
     }
 
@@ -111,7 +110,9 @@ impl<'a> Args<'a> {
 }
 
 impl goldenscript::Runner for Runner {
-    fn run(&mut self, command: &Command) -> Result<String, Box<dyn Error>> {
+    type Command = Command;
+
+    fn run(&mut self, command: &Command, _: &goldenscript::Context) -> Result<String, Box<dyn Error>> {
         let mut args = Args::of(command);
         let mut output = match command.name.as_str() {
             "now" => {

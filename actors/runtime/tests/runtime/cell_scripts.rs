@@ -129,13 +129,15 @@ fn show(out: &mut String, seq: u64, commit: &Commit, reply: bool) {
 }
 
 impl Runner for Script {
-    fn run(&mut self, command: &Command) -> Result<String, Box<dyn Error>> {
+    type Command = Command;
+
+    fn run(&mut self, command: &Command, _: &goldenscript::Context) -> Result<String, Box<dyn Error>> {
         let mut args = command.consume_args();
         let output = match command.name.as_str() {
             "run" => {
-                let text = args.next_pos().ok_or("a script is wanted")?.value.clone();
-                let attempt = args.lookup_parse("attempt")?.unwrap_or(1);
-                let kind = args.lookup("as").map_or("admin", |arg| arg.value.as_str());
+                let text = args.next_pos().ok_or("a script is wanted")?.to_owned();
+                let attempt = args.take_key("attempt").map(str::parse).transpose()?.unwrap_or(1);
+                let kind = args.take_key("as").unwrap_or("admin");
                 self.requests += 1;
                 let request = request_at(START_MS, self.requests);
                 let work = call(&self.bench.this, origin(kind, "root"), request, script(&text));
@@ -144,7 +146,7 @@ impl Runner for Script {
             "message" => {
                 self.messages += 1;
                 let ticket = crate::probe::ticket();
-                let linked = args.lookup("content").is_some_and(|arg| arg.value == "linked");
+                let linked = args.take_key("content") == Some("linked");
                 let content = if linked {
                     DomainMessage::TicketLinked { ticket }
                 } else {
@@ -161,7 +163,7 @@ impl Runner for Script {
                 });
                 let message = Message {
                     key: MessageKey { target, source: source.clone(), commit: id, place: 0 },
-                    hops: args.lookup_parse("hops")?.unwrap_or(0),
+                    hops: args.take_key("hops").map(str::parse).transpose()?.unwrap_or(0),
                     answers,
                     record: encode(RecordKind::Message, &content).expect("small"),
                 };
@@ -173,8 +175,8 @@ impl Runner for Script {
                 self.handle(Work::Message(message), 1)
             }
             "fire" => {
-                let name = args.next_pos().ok_or("a name is wanted")?.value.clone();
-                let due: Option<i64> = args.lookup_parse("due")?;
+                let name = args.next_pos().ok_or("a name is wanted")?.to_owned();
+                let due: Option<i64> = args.take_key("due").map(str::parse).transpose()?;
                 let view = self.bench.store.reader().view();
                 let key = match due {
                     Some(due) => TimerKey {
@@ -221,7 +223,7 @@ impl Runner for Script {
                 String::new()
             }
             "crowd" => {
-                let target = args.next_pos().ok_or("a target is wanted")?.value.clone();
+                let target = args.next_pos().ok_or("a target is wanted")?.to_owned();
                 for n in 0..okno_runtime::depth::REQUESTS_PER_TARGET_MAX {
                     self.bench.env.depths.add(&Message {
                         key: MessageKey {
@@ -243,7 +245,7 @@ impl Runner for Script {
             }
             name => return Err(format!("unknown command {name}").into()),
         };
-        args.reject_rest()?;
+        args.reject_next()?;
         Ok(output)
     }
 }

@@ -166,17 +166,19 @@ fn reply(text: &str) -> Record {
 }
 
 impl Runner for Script {
-    fn run(&mut self, command: &Command) -> Result<String, Box<dyn Error>> {
+    type Command = Command;
+
+    fn run(&mut self, command: &Command, _: &goldenscript::Context) -> Result<String, Box<dyn Error>> {
         let mut args = command.consume_args();
-        let mut pos: Vec<String> = args.rest_pos().into_iter().map(|arg| arg.value.clone()).collect();
+        let mut pos: Vec<String> = std::iter::from_fn(|| args.next_pos()).map(str::to_owned).collect();
         pos.reverse();
         let mut next = || pos.pop().ok_or("an argument is missing");
-        let id: Option<u64> = args.lookup_parse("id")?;
-        let attempt: u32 = args.lookup_parse("attempt")?.unwrap_or(1);
-        let hash: u8 = args.lookup_parse("hash")?.unwrap_or(1);
-        let ahead: i64 = args.lookup_parse("ahead")?.unwrap_or(0);
-        let expires: u64 = args.lookup_parse("expires")?.unwrap_or(u64::MAX);
-        args.reject_rest()?;
+        let id: Option<u64> = args.take_key("id").map(str::parse).transpose()?;
+        let attempt: u32 = args.take_key("attempt").map(str::parse).transpose()?.unwrap_or(1);
+        let hash: u8 = args.take_key("hash").map(str::parse).transpose()?.unwrap_or(1);
+        let ahead: i64 = args.take_key("ahead").map(str::parse).transpose()?.unwrap_or(0);
+        let expires: u64 = args.take_key("expires").map(str::parse).transpose()?.unwrap_or(u64::MAX);
+        args.reject_next()?;
         let output = match command.name.as_str() {
             "role" => {
                 let role = match next()?.as_str() {

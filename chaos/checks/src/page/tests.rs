@@ -180,7 +180,7 @@ fn check_xml(text: &str) -> Result<usize, String> {
         if parts.len().is_multiple_of(2) || !parts.last().is_some_and(|rest| rest.trim().is_empty()) {
             return Err(format!("quotes of <{tag}>"));
         }
-        for pair in parts.chunks_exact(2) {
+        for pair in parts.as_chunks::<2>().0 {
             if !pair[0].ends_with('=') {
                 return Err(format!("attributes of <{tag}>"));
             }

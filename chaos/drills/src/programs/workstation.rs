@@ -31,8 +31,8 @@ pub fn run(arguments: &[String]) -> ExitCode {
                 return ExitCode::from(2);
             }
         };
-        for turn in 0.. {
-            if let Err(reason) = attached(&client, turn % endpoints.len(), name).await {
+        for node in (0..endpoints.len()).cycle() {
+            if let Err(reason) = attached(&client, node, name).await {
                 print_line(&format!("apart {reason}"));
             }
             tokio::time::sleep(AGAIN_AFTER).await;

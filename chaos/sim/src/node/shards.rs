@@ -65,7 +65,7 @@ pub struct Panics {
 
 impl Panics {
     fn take(of: &AtomicU32) -> bool {
-        of.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok()
+        of.try_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok()
     }
 
     pub fn clear(&self) {

@@ -102,7 +102,7 @@ impl Server {
         roots
             .add(CertificateDer::from_pem_slice(clients.pem.as_bytes()).expect("PEM"))
             .expect("an authority");
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = okno_pki::provider();
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider.clone())
             .build()
             .expect("a verifier");

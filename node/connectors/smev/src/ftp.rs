@@ -28,14 +28,13 @@ fn connect(address: SocketAddr, io_timeout: Duration) -> io::Result<TcpStream> {
 
 impl Session {
     fn open(&self) -> FtpResult<FtpStream> {
-        let found = self.ftp.address.to_socket_addrs().map_err(FtpError::ConnectionError)?.next();
-        let address = found.ok_or_else(|| FtpError::ConnectionError(io::ErrorKind::NotFound.into()))?;
+        let found = self.ftp.address.to_socket_addrs().map_err(FtpError::Io)?.next();
+        let address = found.ok_or_else(|| FtpError::Io(io::ErrorKind::NotFound.into()))?;
         let io_timeout = self.io_timeout;
-        let control = connect(address, io_timeout).map_err(FtpError::ConnectionError)?;
+        let control = connect(address, io_timeout).map_err(FtpError::Io)?;
         // Use only the port of the server's data address, so that it cannot redirect us to another host.
         let data = move |named: SocketAddr| {
-            connect(SocketAddr::new(address.ip(), named.port()), io_timeout)
-                .map_err(FtpError::ConnectionError)
+            connect(SocketAddr::new(address.ip(), named.port()), io_timeout).map_err(FtpError::Io)
         };
         let mut stream = FtpStream::connect_with_stream(control)?.passive_stream_builder(data);
         stream.login(&self.ftp.user, &self.ftp.password)?;
@@ -85,9 +84,8 @@ impl Session {
             // Servers differ in a login's initial directory, so try several paths.
             for place in [path.as_str(), &format!("{folder}/{name}"), name] {
                 let mut bytes = Vec::new();
-                let read = stream.retr(place, |data| {
-                    data.take(most + 1).read_to_end(&mut bytes).map_err(FtpError::ConnectionError)
-                });
+                let read = stream
+                    .retr(place, |data| data.take(most + 1).read_to_end(&mut bytes).map_err(FtpError::Io));
                 match read {
                     _ if bytes.len() as u64 > most => return Ok(Err("файл слишком велик")),
                     Ok(_) => return Ok(Ok(bytes.into())),

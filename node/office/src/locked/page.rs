@@ -15,7 +15,7 @@ use axum::{
     response::{IntoResponse, Redirect, Response},
     routing::get,
 };
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use serde::Deserialize;
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -110,7 +110,7 @@ const fn russian(error: UnlockError) -> &'static str {
     }
 }
 
-fn page(status: StatusCode, body: &Markup) -> Response {
+fn page(status: StatusCode, body: &Html) -> Response {
     let page = html! {
         (DOCTYPE)
         html lang="ru" {
@@ -118,7 +118,7 @@ fn page(status: StatusCode, body: &Markup) -> Response {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { "Офисный сервер заперт — Окно" }
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body { main { (body) } }
         }

@@ -50,7 +50,7 @@ impl Plan {
     /// Parses the stored form.
     pub fn parse(text: &str) -> Result<Self, Refusal> {
         let text = text.trim_start_matches('\u{feff}');
-        let delimiter = [b';', b'\t'].into_iter().find(|one| text.as_bytes().contains(one)).unwrap_or(b',');
+        let delimiter = (*b";\t").into_iter().find(|one| text.as_bytes().contains(one)).unwrap_or(b',');
         let mut builder = csv::ReaderBuilder::new();
         builder.delimiter(delimiter).has_headers(false).flexible(true).trim(csv::Trim::All);
         let mut lines = Vec::new();

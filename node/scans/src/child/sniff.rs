@@ -52,7 +52,7 @@ fn picture(head: &[u8]) -> Option<Content> {
         [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P', ..] => Content::Webp,
         [b'B', b'M', ..] if matches!(head.get(14..18), Some([12..=124, 0, 0, 0])) => Content::Bmp,
         [0, 0, 0, size, b'f', b't', b'y', b'p', brands @ ..] => {
-            let brands = || brands.chunks_exact(4).take(usize::from(*size).saturating_sub(8) / 4);
+            let brands = || brands.as_chunks::<4>().0.iter().take(usize::from(*size).saturating_sub(8) / 4);
             if brands().any(|brand| matches!(brand, b"avif" | b"avis")) {
                 Content::Avif
             } else if brands().any(|brand| matches!(brand, b"heic" | b"heix" | b"hevc" | b"mif1" | b"msf1")) {

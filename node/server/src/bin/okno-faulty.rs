@@ -52,7 +52,7 @@ fn main() -> ExitCode {
         mutants::be_next_release();
     }
     // Install the crypto provider first, because all TLS code uses the process-wide default.
-    if rustls::crypto::ring::default_provider().install_default().is_err() {
+    if okno_pki::ring_provider().install_default().is_err() {
         eprintln!("okno-faulty: another cryptography provider is installed");
         return ExitCode::FAILURE;
     }

@@ -139,14 +139,11 @@ pub async fn run(
     liveness: Arc<Liveness>,
     stop: CancellationToken,
 ) {
-    let mut interval_us = 0;
-    let fed = sd_notify::watchdog_enabled(false, &mut interval_us);
+    let period = sd_notify::watchdog_enabled();
+    let fed = period.is_some();
     // Check four times per watchdog period, so that one late check does not get the process killed.
-    let every = if fed {
-        (Duration::from_micros(interval_us) / 4).clamp(Duration::from_millis(50), POLL_INTERVAL)
-    } else {
-        POLL_INTERVAL
-    };
+    let every =
+        period.map_or(POLL_INTERVAL, |period| (period / 4).clamp(Duration::from_millis(50), POLL_INTERVAL));
     let mut ticks = tokio::time::interval(every);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut detector = StallDetector::new(Instant::now());

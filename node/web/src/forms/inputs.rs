@@ -99,7 +99,7 @@ impl Input {
         Self { shown, ..self }
     }
 
-    fn render(&self, l: Language, name: &str, texts: &[String]) -> Markup {
+    fn render(&self, l: Language, name: &str, texts: &[String]) -> Html {
         let (label, hint) = (l.t(self.label.0, self.label.1), l.t(self.hint.0, self.hint.1));
         let value = &texts.concat();
         let line = Field { name, label, value, hint, required: self.required, ..Field::default() };
@@ -164,7 +164,7 @@ impl<T: Default + PartialEq> Inputs<T> {
         self.all.iter().filter(|(_, input, _)| input.shown)
     }
 
-    fn render_under(&self, prefix: &str, mut values: T) -> Markup {
+    fn render_under(&self, prefix: &str, mut values: T) -> Html {
         html! { @for (name, input, place) in self.shown() {
             (input.render(self.l, &format!("{prefix}{name}"), &place(&mut values).texts()))
         } }
@@ -182,12 +182,12 @@ impl<T: Default + PartialEq> Inputs<T> {
         if error.fields.is_empty() { Ok(values) } else { Err(error) }
     }
 
-    pub fn render(&self, values: T) -> Markup {
+    pub fn render(&self, values: T) -> Html {
         self.render_under("", values)
     }
 
     /// Renders the whole form, with `rest` after the inputs. The script keeps what is typed in it over a reload.
-    pub fn form(&self, action: &str, values: T, rest: Markup) -> Markup {
+    pub fn form(&self, action: &str, values: T, rest: Html) -> Html {
         html! { form method="post" action=(action) data-keep { (request()) (self.render(values)) (rest) } }
     }
 
@@ -197,7 +197,7 @@ impl<T: Default + PartialEq> Inputs<T> {
     }
 
     /// Renders a row of inputs for each item of a list, and some empty ones.
-    pub fn render_rows(&self, list: &str, mut items: Vec<T>, spare: usize) -> Markup {
+    pub fn render_rows(&self, list: &str, mut items: Vec<T>, spare: usize) -> Html {
         items.resize_with(items.len() + spare, T::default);
         html! { @for (n, item) in items.into_iter().enumerate() { div.row { (self.render_under(&format!("{list}.{n}."), item)) } } }
     }

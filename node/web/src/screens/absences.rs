@@ -25,7 +25,7 @@ struct Fields {
     substitute: String,
 }
 
-async fn show(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Markup> {
+async fn show(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Html> {
     let l = signed.l;
     let code = if query.office.is_empty() { signed.office()?.code.clone() } else { query.office.clone() };
     let office = signed.call(v1::GetOfficeRequest { read: None, code }).await?.office.unwrap_or_default();
@@ -50,7 +50,7 @@ async fn show(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Marku
     Ok(page::full(&signed, title, content))
 }
 
-fn table(signed: &SignedIn, office: &str, all: &[v1::Absence]) -> Markup {
+fn table(signed: &SignedIn, office: &str, all: &[v1::Absence]) -> Html {
     let l = signed.l;
     let substitute_is_absent = |one: &v1::Absence| {
         all.iter().any(|own| {
@@ -85,7 +85,7 @@ fn form(
     office: &v1::Office,
     people: &[v1::OfficePerson],
     changed: Option<&v1::Absence>,
-) -> Markup {
+) -> Html {
     let names = people.iter().map(|person| (person.person_id.as_str(), person.name.as_str()));
     let today = time::day(&time::today(office.utc_offset_minutes).to_string());
     let last_day = changed.map(|one| time::day(&one.last_day)).unwrap_or_default();

@@ -1,7 +1,6 @@
 //! A person's own account: password and second factor (R-S2).
 
 use crate::{prelude::*, screens::sign_in::explain_refusal};
-use maud::PreEscaped;
 use qrcode::{QrCode, render::svg};
 
 /// The number of recovery codes issued with a second factor, followed by the length of each code.
@@ -16,7 +15,7 @@ pub fn routes() -> Pages {
     )
 }
 
-async fn show(signed: SignedIn) -> Markup {
+async fn show(signed: SignedIn) -> Html {
     let l = signed.l;
     let expires = signed.me.password_expires_at.as_ref();
     let offset = signed.me.works_in.first().map_or(0, |office| office.utc_offset_minutes);
@@ -108,16 +107,16 @@ pub fn wrong_password(signed: &SignedIn, mut error: PageError, field: &str) -> P
 fn base32(secret: &[u8]) -> String {
     const ALPHABET: &[u8; 32] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
     // Five bytes encode to eight characters. The secret has twenty bytes, so there is no remainder.
-    let of_five = |five: &[u8]| {
+    let of_five = |five: &[u8; 5]| {
         let bits = five.iter().fold(0_u64, |bits, byte| bits << 8 | u64::from(*byte));
         (0..8)
             .rev()
             .map(move |place| char::from(ALPHABET[usize::try_from(bits >> (place * 5) & 31).unwrap_or(0)]))
     };
-    secret.chunks_exact(5).flat_map(of_five).collect()
+    secret.as_chunks().0.iter().flat_map(of_five).collect()
 }
 
-async fn second_factor(signed: SignedIn) -> Markup {
+async fn second_factor(signed: SignedIn) -> Html {
     let l = signed.l;
     let secret = forms::random::<20>();
     let codes: Vec<String> = (0..RECOVERY_CODES).map(|_| okno_client::new_code(CODE_CHARACTERS)).collect();
@@ -153,10 +152,12 @@ async fn second_factor(signed: SignedIn) -> Markup {
     page::full(&signed, l.t("Код при входе", "Second factor"), content)
 }
 
-fn qr_code(l: Language, text: &str) -> Markup {
+fn qr_code(l: Language, text: &str) -> Html {
     match QrCode::new(text) {
         // The SVG renderer emits only numbers and colours, so its output needs no escaping.
-        Ok(code) => PreEscaped(code.render::<svg::Color<'_>>().min_dimensions(200, 200).build()),
+        Ok(code) => {
+            Html::from_already_escaped(code.render::<svg::Color<'_>>().min_dimensions(200, 200).build())
+        }
         Err(_) => {
             html! { (l.t("Картинка не получилась, введите ключ.", "There is no picture: type the key.")) }
         }

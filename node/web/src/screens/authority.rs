@@ -74,7 +74,7 @@ fn words(l: Language, action: AuthorityAction) -> (&'static str, &'static str) {
     }
 }
 
-async fn list(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Markup> {
+async fn list(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Html> {
     let l = signed.l;
     let mut found =
         v1::ListAuthoritySetsResponse { next_page_token: query.after.clone(), ..Default::default() };
@@ -129,7 +129,7 @@ async fn list(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Marku
     Ok(page::full(&signed, title, content))
 }
 
-fn due(l: Language, set: &v1::AuthoritySet) -> Markup {
+fn due(l: Language, set: &v1::AuthoritySet) -> Html {
     html! {
         @if set.due.is_empty() { (l.t("приостановлено", "suspended")) } @else {
             (time::day(&set.due))
@@ -138,14 +138,14 @@ fn due(l: Language, set: &v1::AuthoritySet) -> Markup {
     }
 }
 
-fn sending(l: Language, set: &v1::AuthoritySet) -> Markup {
+fn sending(l: Language, set: &v1::AuthoritySet) -> Html {
     html! {
         (time::date(set.sent_at.as_ref(), set.utc_offset_minutes))
         @if !set.register_number.is_empty() { (l.t(", реестр № ", ", register ")) (set.register_number) }
     }
 }
 
-fn table(l: Language, id: &str, title: &str, sets: &[&v1::AuthoritySet]) -> Markup {
+fn table(l: Language, id: &str, title: &str, sets: &[&v1::AuthoritySet]) -> Html {
     html! { @if !sets.is_empty() { section id=(id) {
         h2 { (title) " " span.count { (sets.len()) } }
         table.cases {
@@ -162,7 +162,7 @@ fn table(l: Language, id: &str, title: &str, sets: &[&v1::AuthoritySet]) -> Mark
     } } }
 }
 
-async fn one(signed: SignedIn, Path(id): Path<String>, Query(query): Query<Fields>) -> PageResult<Markup> {
+async fn one(signed: SignedIn, Path(id): Path<String>, Query(query): Query<Fields>) -> PageResult<Html> {
     let l = signed.l;
     let found = signed.call(v1::GetAuthoritySetRequest { read: None, case_id: id }).await?;
     let set = found.set.clone().unwrap_or_default();
@@ -200,7 +200,7 @@ async fn one(signed: SignedIn, Path(id): Path<String>, Query(query): Query<Field
     Ok(page::full(&signed, &title, content))
 }
 
-fn documents(l: Language, case: &v1::CaseSummary, documents: &[v1::SetDocument]) -> Markup {
+fn documents(l: Language, case: &v1::CaseSummary, documents: &[v1::SetDocument]) -> Html {
     let is_imported = !case.old_number.is_empty();
     html! {
         h2 { (l.t("Документы", "Documents")) }
@@ -228,7 +228,7 @@ fn documents(l: Language, case: &v1::CaseSummary, documents: &[v1::SetDocument])
     }
 }
 
-fn confirmation(l: Language, path: &str, action: AuthorityAction, grounds: &[v1::Ground]) -> Markup {
+fn confirmation(l: Language, path: &str, action: AuthorityAction, grounds: &[v1::Ground]) -> Html {
     let label = words(l, action).0;
     let has_reason = matches!(action, AuthorityAction::Return | AuthorityAction::Refusal);
     let is_decision = matches!(action, AuthorityAction::Result | AuthorityAction::Refusal);

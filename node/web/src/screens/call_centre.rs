@@ -32,7 +32,7 @@ struct Fields {
     code: String,
 }
 
-async fn find(signed: SignedIn, Form(form): Form<Fields>) -> PageResult<Markup> {
+async fn find(signed: SignedIn, Form(form): Form<Fields>) -> PageResult<Html> {
     let l = signed.l;
     let expected = l.t(
         "Номер дела, телефон, СНИЛС, ИНН или паспорт заявителя",
@@ -76,7 +76,7 @@ async fn find(signed: SignedIn, Form(form): Form<Fields>) -> PageResult<Markup> 
     Ok(page::full(&signed, title, content))
 }
 
-fn statuses(l: Language, found: &v1::FindCaseStatusResponse) -> Markup {
+fn statuses(l: Language, found: &v1::FindCaseStatusResponse) -> Html {
     html! {
         @if found.cases.is_empty() { (empty_message(l.t("Дело не найдено. Попросите назвать номер ещё раз, полностью", "No case was found. Ask for the full number again"))) }
         @else {
@@ -99,7 +99,7 @@ fn statuses(l: Language, found: &v1::FindCaseStatusResponse) -> Markup {
 }
 
 /// Renders what the caller may expect next.
-fn outlook(l: Language, status: &v1::TelephoneCase) -> Markup {
+fn outlook(l: Language, status: &v1::TelephoneCase) -> Html {
     let dated = |label: &str, day: &str| html! { @if !day.is_empty() { (label) (time::day(day)) br; } };
     match status.state() {
         CaseState::ReadyForIssue => html! {
@@ -124,7 +124,7 @@ fn purpose(l: Language, name: &str) -> PageResult<VisitPurpose> {
     }
 }
 
-fn frame(signed: &SignedIn, office: &v1::Office, content: Markup) -> Markup {
+fn frame(signed: &SignedIn, office: &v1::Office, content: Html) -> Html {
     let l = signed.l;
     let title = l.t("Запись на приём", "Appointments");
     let content = html! {
@@ -141,7 +141,7 @@ async fn choose(
     signed: SignedIn,
     Path((code, name)): Path<(String, String)>,
     Query(query): Query<Fields>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let (l, office) = (signed.l, office(&signed, code).await?);
     purpose(l, &name)?;
     let path = format!("/calls/{}/{name}", office.code);
@@ -179,7 +179,7 @@ async fn book(
     signed: SignedIn,
     Path((code, name)): Path<(String, String)>,
     Form(form): Form<BookingForm>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let (l, office) = (signed.l, office(&signed, code).await?);
     let booking = form.book(&signed, &office.code, purpose(l, &name)?).await?;
     Ok(frame(
@@ -189,7 +189,7 @@ async fn book(
     ))
 }
 
-async fn cancel(signed: SignedIn, Path(code): Path<String>, Form(form): Form<Fields>) -> PageResult<Markup> {
+async fn cancel(signed: SignedIn, Path(code): Path<String>, Form(form): Form<Fields>) -> PageResult<Html> {
     let (l, office) = (signed.l, office(&signed, code).await?);
     let booking =
         Some(v1::BookingRef { day: typed_day(l, "day", &form.day)?, code: typed::digits(&form.code) });

@@ -54,7 +54,7 @@ pub async fn receipt(signed: &SignedIn, case: &str) -> PageResult<String> {
 }
 
 /// Renders the button that begins the reception of a further service, on the day when `case` was accepted.
-pub fn add_button(signed: &SignedIn, case: &v1::Case) -> Markup {
+pub fn add_button(signed: &SignedIn, case: &v1::Case) -> Html {
     let offset = cases::offset(signed, &case.office);
     let accepted = case.steps.first().and_then(|step| time::local(step.time.as_ref(), offset));
     let fields = html! {
@@ -70,7 +70,7 @@ pub fn add_button(signed: &SignedIn, case: &v1::Case) -> Markup {
 }
 
 /// Renders the fields with which a reception joins the request of the case `with`, unless that id is empty.
-pub async fn offer(signed: &SignedIn, with: &str, may_wait: bool) -> PageResult<Markup> {
+pub async fn offer(signed: &SignedIn, with: &str, may_wait: bool) -> PageResult<Html> {
     let l = signed.l;
     if with.is_empty() {
         return Ok(html! {});
@@ -121,7 +121,7 @@ pub async fn chosen(signed: &SignedIn, form: &str, case: &str, fields: &Fields) 
 }
 
 /// Renders the note that explains why a case cannot go on.
-pub fn waiting_note(l: Language, case: &v1::Case) -> Markup {
+pub fn waiting_note(l: Language, case: &v1::Case) -> Html {
     html! {
         @if case.waiting {
             p.note #waiting role="status" {
@@ -132,7 +132,7 @@ pub fn waiting_note(l: Language, case: &v1::Case) -> Markup {
     }
 }
 
-fn order(l: Language, case: &v1::ComplexRequestCase) -> Markup {
+fn order(l: Language, case: &v1::ComplexRequestCase) -> Html {
     html! {
         @if case.predecessors.is_empty() { (l.t("сразу", "at once")) }
         @for one in &case.predecessors {
@@ -170,7 +170,7 @@ fn advice(l: Language, case: &v1::ComplexRequestCase) -> Option<&'static str> {
     })
 }
 
-fn table(l: Language, own: &str, cases: &[v1::ComplexRequestCase], services: &Names) -> Markup {
+fn table(l: Language, own: &str, cases: &[v1::ComplexRequestCase], services: &Names) -> Html {
     html! {
         table {
             (columns(l, &[
@@ -192,7 +192,7 @@ fn table(l: Language, own: &str, cases: &[v1::ComplexRequestCase], services: &Na
 }
 
 /// Renders the reminder to add the results that a case has waited for, until the case is passed on.
-fn reminder(l: Language, case: &v1::ComplexRequestCase) -> Markup {
+fn reminder(l: Language, case: &v1::ComplexRequestCase) -> Html {
     let arrived = case.predecessors.iter().filter(|one| one.status() == PredecessorStatus::Result);
     let numbers: Vec<_> = arrived.map(|one| labels::number(&one.number)).collect();
     html! {
@@ -206,7 +206,7 @@ fn reminder(l: Language, case: &v1::ComplexRequestCase) -> Markup {
 }
 
 /// Renders the request that a case belongs to, and the reminder for its next step. Both are empty without a request.
-pub async fn panel(signed: &SignedIn, case: &v1::Case) -> (Markup, Markup) {
+pub async fn panel(signed: &SignedIn, case: &v1::Case) -> (Html, Html) {
     let (found, unloaded) =
         optional(of(signed, &case.case_id).await, signed.l.t("комплексный запрос", "the complex request"));
     let Some(found) = found else { return (html! {}, unloaded) };

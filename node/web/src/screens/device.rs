@@ -17,7 +17,7 @@ struct Prefill {
     code: String,
 }
 
-async fn show(visit: Visit, Query(prefill): Query<Prefill>) -> Markup {
+async fn show(visit: Visit, Query(prefill): Query<Prefill>) -> Html {
     let l = visit.l;
     let kinds = [
         ("workstation", l.t("Рабочее место у окна", "Workstation at a window")),

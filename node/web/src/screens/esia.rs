@@ -76,7 +76,7 @@ impl Callback {
 
 /// Renders the ESIA button below the password form. The `target` attribute stops the script from fetching the
 /// link, which leads to another site.
-pub fn sign_in_button(visit: &Visit, to: &str) -> Markup {
+pub fn sign_in_button(visit: &Visit, to: &str) -> Html {
     let query = serde_urlencoded::to_string([("to", local_path(to))]).unwrap_or_default();
     html! { @if visit.app.settings.esia && !visit.is_offline() {
         p { a.button href={ "/esia/go?" (query) } target="_self" { (visit.l.t("Войти через Госуслуги", "Sign in through ESIA")) } }
@@ -84,7 +84,7 @@ pub fn sign_in_button(visit: &Visit, to: &str) -> Markup {
 }
 
 /// Renders the ESIA section of the person's account page.
-pub fn section(signed: &SignedIn) -> Markup {
+pub fn section(signed: &SignedIn) -> Html {
     let (l, oid) = (signed.l, signed.me.esia_oid);
     html! { @if signed.visit.app.settings.esia || oid != 0 {
         section {
@@ -180,7 +180,7 @@ async fn on_callback(visit: Visit, Query(callback): Query<Callback>) -> Response
     response
 }
 
-async fn confirm(signed: SignedIn, Query(callback): Query<Callback>) -> PageResult<Markup> {
+async fn confirm(signed: SignedIn, Query(callback): Query<Callback>) -> PageResult<Html> {
     let l = signed.l;
     callback.flow(&signed.visit)?;
     let title = l.t("Привязать Госуслуги", "Link ESIA");

@@ -22,7 +22,7 @@ async fn signable(signed: &SignedIn, case: &str) -> PageResult<Vec<(u32, v1::Fil
 }
 
 /// Renders the links to the documents that an applicant can sign.
-pub async fn links(signed: &SignedIn, case: &str) -> Markup {
+pub async fn links(signed: &SignedIn, case: &str) -> Html {
     let l = signed.l;
     let (all, unloaded) =
         optional(signable(signed, case).await, l.t("документы для подписи", "the documents to sign"));
@@ -32,7 +32,7 @@ pub async fn links(signed: &SignedIn, case: &str) -> Markup {
     } } }
 }
 
-async fn show(signed: SignedIn, Path((id, document)): Path<(String, u32)>) -> PageResult<Markup> {
+async fn show(signed: SignedIn, Path((id, document)): Path<(String, u32)>) -> PageResult<Html> {
     let (l, found) = (signed.l, signable(&signed, &id).await?.into_iter().find(|(own, _)| *own == document));
     let ((_, file), title) = (
         found.ok_or_else(|| PageError::not_found(l))?,

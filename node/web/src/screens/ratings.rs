@@ -59,7 +59,7 @@ impl RatingForm {
     }
 
     /// Renders hidden fields that pass the receipt and the ratings on to the next form.
-    pub fn hidden_fields(&self) -> Markup {
+    pub fn hidden_fields(&self) -> Html {
         let marks = [self.time, self.queue, self.staff, self.comfort, self.information];
         html! {
             input type="hidden" name="number" value=(self.number);
@@ -70,7 +70,7 @@ impl RatingForm {
 }
 
 /// Renders the five rating questions with no answer preselected.
-pub fn questions(l: Language) -> Markup {
+pub fn questions(l: Language) -> Html {
     html! {
         p.hint { (l.t("1 — очень плохо, 5 — отлично. Сотрудник вашу оценку не увидит.", "1 is very bad, 5 is excellent. The officer will not see your marks.")) }
         @for (name, russian, english) in CRITERIA {
@@ -123,7 +123,7 @@ fn receipt_page(l: Language) -> ReceiptPage {
     }
 }
 
-async fn begin(visit: Visit, Query(link): Query<Link>) -> Markup {
+async fn begin(visit: Visit, Query(link): Query<Link>) -> Html {
     receipt_page(visit.l).render(&link.number, "", None)
 }
 
@@ -132,7 +132,7 @@ async fn show_questions(visit: Visit, Form(sent): Form<RatingForm>) -> PageResul
     receipt_page(visit.l).or_again(&sent.number, &sent.code, next)
 }
 
-async fn questions_page(visit: &Visit, sent: &RatingForm) -> PageResult<Markup> {
+async fn questions_page(visit: &Visit, sent: &RatingForm) -> PageResult<Html> {
     let l = visit.l;
     refuse_staff(visit)?;
     super::applicant::check_digits(l, &sent.number, &sent.code)?;
@@ -158,7 +158,7 @@ async fn questions_page(visit: &Visit, sent: &RatingForm) -> PageResult<Markup> 
     Ok(frame(l, title, content))
 }
 
-async fn give(visit: Visit, Form(form): Form<RatingForm>) -> PageResult<Markup> {
+async fn give(visit: Visit, Form(form): Form<RatingForm>) -> PageResult<Html> {
     let l = visit.l;
     refuse_staff(&visit)?;
     visit.call(form.give()).await?;

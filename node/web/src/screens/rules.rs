@@ -52,7 +52,7 @@ pub fn label(l: Language, (russian, english): &(String, String)) -> &str {
 }
 
 /// Renders the questions, with `facts` chosen.
-pub fn inputs(l: Language, questions: &[Question], facts: &[String]) -> Markup {
+pub fn inputs(l: Language, questions: &[Question], facts: &[String]) -> Html {
     html! { @for (n, question) in questions.iter().enumerate() {
         @if question.multiple {
             fieldset {

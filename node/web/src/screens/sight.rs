@@ -124,7 +124,7 @@ impl SightForm {
     }
 }
 
-async fn show(headers: HeaderMap, Query(query): Query<SightForm>) -> Markup {
+async fn show(headers: HeaderMap, Query(query): Query<SightForm>) -> Html {
     let l = if query.lang == "en" { Language::English } else { Language::Russian };
     let chosen = Sight::of(&headers).unwrap_or(Sight::SUGGESTED);
     let title = l.t("Версия для слабовидящих", "Version for poor sight");

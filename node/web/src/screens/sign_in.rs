@@ -19,7 +19,7 @@ struct SignInQuery {
     to: String,
 }
 
-async fn show(visit: Visit, Query(query): Query<SignInQuery>) -> Markup {
+async fn show(visit: Visit, Query(query): Query<SignInQuery>) -> Html {
     let l = visit.l;
     let content = html! {
         h1 { (l.t("Вход", "Sign in")) }
@@ -50,7 +50,7 @@ async fn show(visit: Visit, Query(query): Query<SignInQuery>) -> Markup {
     page::bare(l, l.t("Вход", "Sign in"), content)
 }
 
-pub fn language_switch(l: Language, to: &str) -> Markup {
+pub fn language_switch(l: Language, to: &str) -> Html {
     html! { form.plain method="post" action="/language" {
         input type="hidden" name="to" value=(local_path(to));
         button.plain name="language" value=(l.other().tag()) lang=(l.other().tag()) { (l.t("English", "По-русски")) }

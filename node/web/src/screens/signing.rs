@@ -35,7 +35,7 @@ pub fn path(case: &str) -> String {
 }
 
 /// Renders a badge with the result of a signature check.
-pub fn tag(l: Language, check: SignatureCheck) -> Markup {
+pub fn tag(l: Language, check: SignatureCheck) -> Html {
     html! { @match check {
         SignatureCheck::Valid => span.tag.valid { (l.t("подпись верна", "signature good")) },
         SignatureCheck::Invalid => span.tag.bad { (l.t("подпись неверна", "signature bad")) },
@@ -45,7 +45,7 @@ pub fn tag(l: Language, check: SignatureCheck) -> Markup {
 
 /// Renders the badge of a signature check, followed by the signer's name or the reason why the signature is
 /// invalid.
-pub fn check_result(l: Language, check: SignatureCheck, finding: Option<&SignatureFinding>) -> Markup {
+pub fn check_result(l: Language, check: SignatureCheck, finding: Option<&SignatureFinding>) -> Html {
     html! { (tag(l, check)) @if let Some(finding) = finding { " " (finding.name) (finding.why) } }
 }
 
@@ -62,8 +62,8 @@ pub fn statement_form(
     stated: &v1::GetStatementResponse,
     action: &str,
     button: &str,
-    fields: Markup,
-) -> Markup {
+    fields: Html,
+) -> Html {
     let file = embedded(&stated.text);
     html! {
         section.panel {
@@ -77,7 +77,7 @@ pub fn statement_form(
 
 /// Renders the form that signs the file behind the page's `#to-sign` link. `signs` is that file's id, and the
 /// signature is uploaded in the field `certificate`.
-pub fn form(l: Language, id: &str, action: &str, signs: &str, words: &str, fields: Markup) -> Markup {
+pub fn form(l: Language, id: &str, action: &str, signs: &str, words: &str, fields: Html) -> Html {
     html! {
         form.signing id=(id) method="post" action=(action) enctype="multipart/form-data" {
             (request()) (fields)
@@ -108,11 +108,7 @@ struct ListQuery {
     done: String,
 }
 
-async fn list(
-    signed: SignedIn,
-    Path(id): Path<String>,
-    Query(query): Query<ListQuery>,
-) -> PageResult<Markup> {
+async fn list(signed: SignedIn, Path(id): Path<String>, Query(query): Query<ListQuery>) -> PageResult<Html> {
     let l = signed.l;
     let all = signed.call(v1::ListSignaturesRequest { read: None, case_id: id.clone() }).await?;
     let (title, offset) = (l.t("Подписи", "Signatures"), all.utc_offset_minutes);
@@ -166,7 +162,7 @@ async fn list(
     Ok(page::full(&signed, title, content))
 }
 
-fn row(l: Language, case: &str, one: &v1::CaseSignature, offset: i32) -> Markup {
+fn row(l: Language, case: &str, one: &v1::CaseSignature, offset: i32) -> Html {
     let subject = one.subject.clone().unwrap_or_default();
     let (content, signature) =
         (one.content.clone().unwrap_or_default(), one.signature.clone().unwrap_or_default());
@@ -203,7 +199,7 @@ async fn stated(
         .await
 }
 
-async fn statement(signed: SignedIn, Path(subject): SubjectPath) -> PageResult<Markup> {
+async fn statement(signed: SignedIn, Path(subject): SubjectPath) -> PageResult<Html> {
     let (l, stated) = (signed.l, stated(&signed, subject.clone()).await?);
     let (id, kind, number) = subject;
     let action = format!("/files/signatures/{id}/{kind}/{number}");

@@ -1,10 +1,10 @@
 //! Line icons for life situations and for the kiosk's buttons, drawn on a grid of 24 by 24.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Renders the icon of a life situation's code, or one of `apply`, `collect`, `status`, `question`, `booking`,
 /// `rate`, `place`, `eye`, `phone` and `search`. It is decorative, has the class `icon`, and takes the colour and size of the text.
-pub fn icon(name: &str) -> Markup {
+pub fn icon(name: &str) -> Html {
     html! {
         svg.icon viewBox="0 0 24 24" width="1.5em" height="1.5em" fill="none" stroke="currentColor" stroke-width="1.6"
             stroke-linecap="round" stroke-linejoin="round" aria-hidden="true" {

@@ -4,7 +4,7 @@
 //! calls [`read`] and renders the form again.
 
 use super::Language;
-use maud::{Markup, html};
+use maud::{Html, html};
 use okno_application::{Answers, Field, FieldType, Form, MAX_ROWS, Problem};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ const REMOVE_ROW: &str = "remove_row";
 const SHORT_TEXT: usize = 44;
 
 /// Renders the inputs of a form, below a summary of the problems. The caller provides the `form` element.
-pub fn inputs(l: Language, form: &Form, answers: &Answers, problems: &[Problem]) -> Markup {
+pub fn inputs(l: Language, form: &Form, answers: &Answers, problems: &[Problem]) -> Html {
     let inputs = Inputs { l, problems };
     html! {
         div.application {
@@ -70,7 +70,7 @@ pub fn is_control(name: &str) -> bool {
 }
 
 /// Renders the filled-in answers for reading.
-pub fn view(l: Language, form: &Form, answers: &Answers) -> Markup {
+pub fn view(l: Language, form: &Form, answers: &Answers) -> Html {
     let lines = okno_application::lines(form, answers, l == Language::English);
     html! {
         @if lines.is_empty() { p.nothing { (l.t("Заявление не заполнено.", "The application is not filled in.")) } }
@@ -149,7 +149,7 @@ struct Inputs<'a> {
 
 impl Inputs<'_> {
     /// Renders sibling fields. `parent` is empty or ends with a dot.
-    fn fields(&self, fields: &[Field], answers: &Answers, parent: &str) -> Markup {
+    fn fields(&self, fields: &[Field], answers: &Answers, parent: &str) -> Html {
         html! {
             div.fields {
                 @for field in fields {
@@ -174,7 +174,7 @@ impl Inputs<'_> {
     }
 
     /// Explains when a field applies. Without the script, conditional fields are always visible.
-    fn condition(&self, field: &Field, siblings: &[Field]) -> Markup {
+    fn condition(&self, field: &Field, siblings: &[Field]) -> Html {
         let Some(when) = &field.when else { return html! {} };
         let Some(source) = siblings.iter().find(|one| one.name == when.field) else { return html! {} };
         let choices = self.choices(source, &when.equals);
@@ -189,7 +189,7 @@ impl Inputs<'_> {
         field.label_in(self.l == Language::English)
     }
 
-    fn caption(&self, field: &Field) -> Markup {
+    fn caption(&self, field: &Field) -> Html {
         html! { (self.label(field)) @if field.required { span.must aria-hidden="true" { " *" } } }
     }
 
@@ -198,7 +198,7 @@ impl Inputs<'_> {
     }
 
     /// Renders a field's errors and hint, and returns their id if there are any.
-    fn notes(&self, field: &Field, path: &str) -> (Option<String>, Markup) {
+    fn notes(&self, field: &Field, path: &str) -> (Option<String>, Html) {
         let l = self.l;
         let hint = match field.kind {
             _ if !field.hint.is_empty() => field.hint.clone(),
@@ -242,7 +242,7 @@ impl Inputs<'_> {
         choices
     }
 
-    fn field(&self, field: &Field, value: &Value, path: &str) -> Markup {
+    fn field(&self, field: &Field, value: &Value, path: &str) -> Html {
         match field.kind {
             FieldType::Group | FieldType::Address | FieldType::List => self.group(field, value, path),
             FieldType::MultipleChoice => self.boxes(field, value, path),
@@ -254,7 +254,7 @@ impl Inputs<'_> {
         }
     }
 
-    fn control(&self, field: &Field, text: String, path: &str) -> Markup {
+    fn control(&self, field: &Field, text: String, path: &str) -> Html {
         let name = format!("{PREFIX}{path}");
         let (described, notes) = self.notes(field, path);
         // The `required` attribute would block the row buttons, and it ignores optional groups.
@@ -294,7 +294,7 @@ impl Inputs<'_> {
     }
 
     /// Renders a multiple choice as check boxes, or a single choice as radio buttons.
-    fn boxes(&self, field: &Field, value: &Value, path: &str) -> Markup {
+    fn boxes(&self, field: &Field, value: &Value, path: &str) -> Html {
         let name = format!("{PREFIX}{path}");
         let (described, notes) = self.notes(field, path);
         let given: Vec<String> = match value {
@@ -325,7 +325,7 @@ impl Inputs<'_> {
     }
 
     /// Renders a group, an address or a list. An optional one stays folded until it has content or a problem.
-    fn group(&self, field: &Field, value: &Value, path: &str) -> Markup {
+    fn group(&self, field: &Field, value: &Value, path: &str) -> Html {
         let (described, notes) = self.notes(field, path);
         let content = match field.kind {
             FieldType::List => self.rows(field, value.as_array().map_or(&[], Vec::as_slice), path),
@@ -349,11 +349,11 @@ impl Inputs<'_> {
         }
     }
 
-    fn members(&self, field: &Field, value: &Value, path: &str) -> Markup {
+    fn members(&self, field: &Field, value: &Value, path: &str) -> Html {
         self.fields(&field.members(), value.as_object().unwrap_or(&Answers::new()), &format!("{path}."))
     }
 
-    fn rows(&self, field: &Field, rows: &[Value], path: &str) -> Markup {
+    fn rows(&self, field: &Field, rows: &[Value], path: &str) -> Html {
         let l = self.l;
         let count = rows.len().max(1);
         let most = field.max.as_ref().and_then(serde_json::Number::as_u64).unwrap_or(u64::MAX);

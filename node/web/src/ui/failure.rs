@@ -4,13 +4,13 @@
 //! Connectors report one text, and cases keep the texts of earlier releases, so the parts are found by their form.
 
 use super::Language;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Maximum characters of a refused value that are quoted.
 const VALUE_MAX: usize = 60;
 
 /// Renders the text that a connector or a channel gave for a failure.
-pub fn failure(l: Language, text: &str) -> Markup {
+pub fn failure(l: Language, text: &str) -> Html {
     let (plain, technical) = explain(l, text);
     html! {
         p { (plain) }

@@ -5,7 +5,7 @@ use jiff::{
     ToSpan,
     civil::{Date, DateTime},
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use okno_client::v1::OpenDay;
 
 /// The number of days for which hours are displayed.
@@ -66,7 +66,7 @@ pub fn near_day(l: Language, day: Date, today: Date) -> String {
 }
 
 /// Renders the hours of the coming week, today first. `days` are the days on which the office is open.
-pub fn week(l: Language, days: &[OpenDay], offset_minutes: i32) -> Markup {
+pub fn week(l: Language, days: &[OpenDay], offset_minutes: i32) -> Html {
     let today = time::today(offset_minutes);
     html! {
         ul.hours { @for day in (0..DAYS).map(|ahead| today.saturating_add(ahead.days())) {

@@ -1,7 +1,7 @@
 //! Display labels for the API's values.
 
 use super::Language;
-use maud::{Markup, html};
+use maud::{Html, html};
 use okno_client::v1::{CaseState, Notice, Route, Text, TicketState, VisitPurpose};
 
 pub fn role(l: Language, role: &str) -> &str {
@@ -104,7 +104,7 @@ pub fn number(number: &str) -> String {
 }
 
 /// Renders the cluster's active notices, for staff who need to know about a problem but cannot fix it.
-pub fn notices(l: Language, active: &[Notice]) -> Markup {
+pub fn notices(l: Language, active: &[Notice]) -> Html {
     html! {
         @for notice in active {
             p.notice data-kind=(notice.kind) { (if l == Language::English { &notice.text_en } else { &notice.text_ru }) }

@@ -2,7 +2,7 @@
 
 use super::Language;
 use crate::roles::Role;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// A page's path, and its Russian and English labels.
 type Item = (&'static str, &'static str, &'static str);
@@ -67,7 +67,7 @@ fn items(role: Role) -> (&'static [Item], &'static [Item]) {
 }
 
 /// Renders a role's links, and marks the one that leads to `path`.
-pub fn links(l: Language, role: Option<Role>, path: &str) -> Markup {
+pub fn links(l: Language, role: Option<Role>, path: &str) -> Html {
     let (row, list) = role.map(items).unwrap_or_default();
     let is_of_office =
         ["/admin/queue", "/admin/devices", "/admin/machines"].iter().any(|own| path.starts_with(own));

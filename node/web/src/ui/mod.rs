@@ -15,6 +15,11 @@ pub mod time;
 
 pub use okno_text::{Language, counted};
 
+/// Returns true if nothing was rendered. Maud shows the text only of a copy that it consumes.
+pub fn is_blank(html: &maud::Html) -> bool {
+    html.clone().into_string().is_empty()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

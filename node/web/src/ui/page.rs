@@ -8,7 +8,7 @@ use crate::{
     screens::office::banner::LinkBanner,
     visit::SignedIn,
 };
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 
 /// The styles and scripts that a page loads.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -20,7 +20,7 @@ enum Kind {
     Site,
 }
 
-fn document(l: Language, title: &str, kind: Kind, body: Markup) -> Markup {
+fn document(l: Language, title: &str, kind: Kind, body: Html) -> Html {
     let look = Look::current();
     let (style, script, icon, owner) = match kind {
         Kind::Site => (assets::site_style(), assets::site_script(), look.emblem(), look.name(l)),
@@ -49,7 +49,7 @@ fn document(l: Language, title: &str, kind: Kind, body: Markup) -> Markup {
 }
 
 /// Renders a page with no menu, for users who are not signed in.
-pub fn bare(l: Language, title: &str, content: Markup) -> Markup {
+pub fn bare(l: Language, title: &str, content: Html) -> Html {
     let look = Look::current();
     let body = html! {
         body.bare { main #main tabindex="-1" {
@@ -69,8 +69,8 @@ pub fn visitors(
     class: &str,
     live: Option<&str>,
     lost: &str,
-    content: Markup,
-) -> Markup {
+    content: Html,
+) -> Html {
     let on_site = !class.split(' ').any(|one| one == "kiosk" || one == "board");
     let look = Look::current();
     let body = html! {
@@ -85,16 +85,16 @@ pub fn visitors(
 }
 
 /// Renders a page for a signed-in person, with the role's menu and, for officers and heads, the queue strip.
-pub fn full(signed: &SignedIn, title: &str, content: Markup) -> Markup {
+pub fn full(signed: &SignedIn, title: &str, content: Html) -> Html {
     document(signed.l, title, Kind::Usual, staff_body(signed, content))
 }
 
 /// Like [`full`], for a page of figures.
-pub fn figures(signed: &SignedIn, title: &str, content: Markup) -> Markup {
+pub fn figures(signed: &SignedIn, title: &str, content: Html) -> Html {
     document(signed.l, title, Kind::Figures, staff_body(signed, content))
 }
 
-fn staff_body(signed: &SignedIn, content: Markup) -> Markup {
+fn staff_body(signed: &SignedIn, content: Html) -> Html {
     let l = signed.l;
     let path = signed.visit.path.split('?').next().unwrap_or_default();
     // Hide the menu until the password and second factor have been set up.
@@ -110,7 +110,7 @@ fn staff_body(signed: &SignedIn, content: Markup) -> Markup {
                 nav aria-label=(l.t("Разделы", "Sections")) {
                     @if working { (menu::links(l, signed.role(), path)) }
                     @if officer {
-                        a href="/tasks" aria-current=[at_tasks.then_some("page")] data-unless-empty[!at_tasks] hidden[!at_tasks && tasks.0.is_empty()] {
+                        a href="/tasks" aria-current=[at_tasks.then_some("page")] data-unless-empty[!at_tasks] hidden[!at_tasks && crate::ui::is_blank(&tasks)] {
                             (l.t("Расхождения", "Tasks")) " " span #task-count { (tasks) }
                         }
                     }

@@ -3,7 +3,7 @@
 
 use super::Language;
 use crate::forms;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// A single-line text input. `name` is its name in the form and, unless `id` is set, also its element id.
 #[derive(Debug, Clone, Copy, Default)]
@@ -38,7 +38,7 @@ pub struct Field<'a> {
     pub list: &'a str,
 }
 
-pub fn field(field: Field<'_>) -> Markup {
+pub fn field(field: Field<'_>) -> Html {
     let id = if field.id.is_empty() { field.name } else { field.id };
     let hint = format!("{id}-hint");
     let kind = if field.kind.is_empty() { "text" } else { field.kind };
@@ -64,7 +64,7 @@ pub fn choice<'a>(
     label: &str,
     value: &str,
     choices: impl IntoIterator<Item = (&'a str, &'a str)>,
-) -> Markup {
+) -> Html {
     html! {
         div.field {
             label for=(name) { (label) }
@@ -77,7 +77,7 @@ pub fn choice<'a>(
 
 /// Renders a form with a single button. It carries a request id, so resubmitting it does not repeat the
 /// action.
-pub fn action_form(action: &str, text: &str, key: &str, class: &str, fields: Markup) -> Markup {
+pub fn action_form(action: &str, text: &str, key: &str, class: &str, fields: Html) -> Html {
     html! {
         form.act method="post" action=(action) {
             (request())
@@ -88,23 +88,23 @@ pub fn action_form(action: &str, text: &str, key: &str, class: &str, fields: Mar
 }
 
 /// Renders the hidden field with a form's request id. See [`forms::meta`].
-pub fn request() -> Markup {
+pub fn request() -> Html {
     html! { input type="hidden" name="request" value=(forms::new_id()); }
 }
 
 /// Renders a hidden random seed. The session's secret is derived from it and the password, so a resubmitted
 /// form opens the same session.
-pub fn seed() -> Markup {
+pub fn seed() -> Html {
     html! { input type="hidden" name="seed" value=(hex::encode(forms::random::<32>())); }
 }
 
 /// Renders the message displayed in place of an empty list.
-pub fn empty_message(text: &str) -> Markup {
+pub fn empty_message(text: &str) -> Html {
     html! { p.nothing { (text) } }
 }
 
 /// Renders the placeholder for a page section that an office cannot display while it is offline.
-pub fn offline_section(l: Language, id: &str, title: &str) -> Markup {
+pub fn offline_section(l: Language, id: &str, title: &str) -> Html {
     html! {
         section.panel.unprinted id=(id) {
             h2 { (title) }
@@ -114,7 +114,7 @@ pub fn offline_section(l: Language, id: &str, title: &str) -> Markup {
 }
 
 /// Renders a status message: a success if `good` is set, and a warning otherwise.
-pub fn note(l: Language, good: bool, text: &str) -> Markup {
+pub fn note(l: Language, good: bool, text: &str) -> Html {
     let prefix =
         if good { l.t("Готово: ", "Done: ") } else { l.t("Внимание: ", "Attention: ") };
     html! { p.note.good[good] role="status" { span.unseen { (prefix) } (text) } }

@@ -3,10 +3,10 @@
 
 use super::{Language, page::visitors};
 use crate::{look::Look, screens::sight, service_search::icon};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Renders a page of the site. `class` is `public` for a wide page, and `applicant` for one column with a form.
-pub fn page(l: Language, title: &str, class: &str, content: Markup) -> Markup {
+pub fn page(l: Language, title: &str, class: &str, content: Html) -> Html {
     let lost = l.t(
         "Нет связи. Проверьте интернет: страница обновится сама.",
         "No connection. Check the internet: the page goes on by itself.",
@@ -32,12 +32,12 @@ fn in_language(l: Language, address: &str) -> String {
 }
 
 /// Renders the hidden field that keeps the language when a form under `/public` is sent.
-pub fn language_field(l: Language) -> Markup {
+pub fn language_field(l: Language) -> Html {
     html! { @if l == Language::English { input type="hidden" name="lang" value="en"; } }
 }
 
 /// Renders a telephone number as a link that dials it. An extension or a second number is only displayed.
-pub fn telephone(number: &str) -> Markup {
+pub fn telephone(number: &str) -> Html {
     let first =
         number.trim().chars().take_while(|sign| sign.is_ascii_digit() || "+-–() \u{a0}".contains(*sign));
     let dialled: String = first.filter(|sign| sign.is_ascii_digit() || *sign == '+').collect();
@@ -45,7 +45,7 @@ pub fn telephone(number: &str) -> Markup {
 }
 
 /// Renders the region's emblem and name.
-pub(super) fn wordmark(l: Language, look: &Look) -> Markup {
+pub(super) fn wordmark(l: Language, look: &Look) -> Html {
     let tagline = &look.identity.brand.tagline;
     html! {
         img src=(look.emblem()) alt="";
@@ -57,12 +57,12 @@ pub(super) fn wordmark(l: Language, look: &Look) -> Markup {
 }
 
 /// Renders the region's emblem and name with an office's name, for a kiosk or a board.
-pub fn hall_name(l: Language, office: &str) -> Markup {
+pub fn hall_name(l: Language, office: &str) -> Html {
     let look = Look::current();
     html! { div.wordmark { img src=(look.emblem()) alt=""; span { strong { (office) } " " small { (look.name(l)) } } } }
 }
 
-pub(super) fn header(l: Language, look: &Look) -> Markup {
+pub(super) fn header(l: Language, look: &Look) -> Html {
     let path = look.address.split('?').next().unwrap_or_default();
     let sections = [
         ("/public/services", l.t("Услуги", "Services")),
@@ -92,7 +92,7 @@ pub(super) fn header(l: Language, look: &Look) -> Markup {
     }
 }
 
-pub(super) fn footer(l: Language, look: &Look) -> Markup {
+pub(super) fn footer(l: Language, look: &Look) -> Html {
     let brand = &look.identity.brand;
     html! {
         footer.colophon {
@@ -132,7 +132,7 @@ impl<'a, T> Paged<'a, T> {
     }
 
     /// Renders links to the first, the last and the neighbouring pages, or nothing if there is one page.
-    pub fn links(&self, l: Language, path: &str, params: &[(&str, &str)]) -> Markup {
+    pub fn links(&self, l: Language, path: &str, params: &[(&str, &str)]) -> Html {
         let to = |number: usize| {
             let number = number.to_string();
             link(l, path, &[params, [("page", number.as_str())].as_slice()].concat())
@@ -171,12 +171,12 @@ mod tests {
         let first = |asked: &str| Paged::of(&all, 20, asked).items[0];
         assert_eq!(["", "0", "2", "3", "99", "-1"].map(first), [0, 0, 20, 40, 40, 0]);
         let empty = Paged::<u32>::of(&[], 20, "2");
-        assert!(empty.items.is_empty() && empty.links(Language::Russian, "/", &[]).0.is_empty());
+        assert!(empty.items.is_empty() && empty.links(Language::Russian, "/", &[]).into_string().is_empty());
     }
 
     #[test]
     fn an_extension_is_not_dialled() {
-        assert!(telephone("+7 (000) 000-00-01, доб. 12").0.contains("\"tel:+70000000001\""));
-        assert_eq!(telephone("<нет>").0, "&lt;нет&gt;");
+        assert!(telephone("+7 (000) 000-00-01, доб. 12").into_string().contains("\"tel:+70000000001\""));
+        assert_eq!(telephone("<нет>").into_string(), "&lt;нет&gt;");
     }
 }

@@ -1,7 +1,7 @@
 //! The heads of tables.
 
 use super::Language;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// A column, with its Russian and English heading.
 pub enum Column {
@@ -11,7 +11,7 @@ pub enum Column {
     Actions,
 }
 
-pub fn columns(l: Language, columns: &[Column]) -> Markup {
+pub fn columns(l: Language, columns: &[Column]) -> Html {
     html! { thead { tr { @for column in columns {
         @match column {
             Column::Text(russian, english) => th { (l.t(russian, english)) },

@@ -1,6 +1,6 @@
 //! Status tags. The colour only repeats what the text says.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use okno_client::v1::CaseState;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -13,7 +13,7 @@ pub enum Tag {
 }
 
 impl Tag {
-    pub fn of(self, text: &str) -> Markup {
+    pub fn of(self, text: &str) -> Html {
         html! { span.tag.good[self == Self::Good].soon[self == Self::Soon].late[self == Self::Late].needless[self == Self::Over] { (text) } }
     }
 

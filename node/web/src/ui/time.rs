@@ -6,7 +6,7 @@ use jiff::{
     civil::{Date, DateTime},
     tz::Offset,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Converts a timestamp to milliseconds since the Unix epoch.
 pub fn millis(moment: Option<&prost_types::Timestamp>) -> Option<i64> {
@@ -92,12 +92,12 @@ pub fn long_day(date: Date, l: Language) -> String {
 }
 
 /// Renders the time elapsed since `since`, which the script keeps counting up.
-pub fn running(since: Option<&prost_types::Timestamp>) -> Markup {
+pub fn running(since: Option<&prost_types::Timestamp>) -> Html {
     running_within(since, u32::MAX, "")
 }
 
 /// Renders a running timer like [`running`], which is flagged with `late_label` once it exceeds `minutes`.
-pub fn running_within(since: Option<&prost_types::Timestamp>, minutes: u32, late_label: &str) -> Markup {
+pub fn running_within(since: Option<&prost_types::Timestamp>, minutes: u32, late_label: &str) -> Html {
     let Some(since) = millis(since) else { return html! {} };
     let seconds = (now_ms() - since).max(0) / 1_000;
     let norm = i64::from(minutes) * 60;

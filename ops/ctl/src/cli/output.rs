@@ -105,7 +105,7 @@ pub fn printable(text: &str) -> String {
 /// Formats rows as a table with column headings.
 pub fn table<const N: usize>(headings: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
     let mut table = Table::new();
-    table.load_preset(presets::NOTHING).set_header(headings);
+    table.load_style(presets::NOTHING).set_header(headings);
     for row in rows {
         table.add_row(row.map(|cell| printable(&cell)));
     }
@@ -115,7 +115,7 @@ pub fn table<const N: usize>(headings: [&str; N], rows: impl IntoIterator<Item =
 /// Formats name-value pairs, one per line, omitting empty values.
 pub fn key_values<'a>(rows: impl IntoIterator<Item = (&'a str, String)>) -> String {
     let mut table = Table::new();
-    table.load_preset(presets::NOTHING);
+    table.load_style(presets::NOTHING);
     for (name, value) in rows {
         if !value.is_empty() {
             table.add_row([name.to_owned(), printable(&value)]);

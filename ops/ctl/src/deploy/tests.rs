@@ -96,7 +96,7 @@ fn rendering_again_changes_nothing_and_only_the_owner_reads_the_result() {
     }
     for entry in walkdir::WalkDir::new(&region.options.dir) {
         let entry = entry.expect("listed");
-        let mode = entry.metadata().expect("found").permissions().mode();
+        let mode = fs::symlink_metadata(entry.path()).expect("found").permissions().mode();
         let content = String::from_utf8_lossy(&fs::read(entry.path()).unwrap_or_default()).into_owned();
         if entry.file_type().is_dir() || content.contains("PRIVATE KEY") || content.contains("AGE-SECRET-KEY")
         {

@@ -253,7 +253,7 @@ fn unescape(address: &str) -> String {
             .and_then(|(code, rest)| Some((u8::from_str_radix(code, 16).ok()?, rest)))
         {
             Some((byte, rest)) => bytes.extend([byte].into_iter().chain(rest.bytes())),
-            None => bytes.extend([b'%'].into_iter().chain(piece.bytes())),
+            None => bytes.extend(std::iter::once(b'%').chain(piece.bytes())),
         }
     }
     String::from_utf8_lossy(&bytes).into_owned()

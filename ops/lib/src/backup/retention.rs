@@ -88,7 +88,7 @@ pub fn select_retained(backups: &[(String, i64)], policy: &Policy) -> BTreeSet<S
         newest_first.iter().take(policy.last.max(1)).map(|(id, _)| id.clone()).collect();
     let day = |ms: i64| {
         let time = Timestamp::from_millisecond(ms).unwrap_or(Timestamp::UNIX_EPOCH);
-        time.to_zoned(TimeZone::UTC).date()
+        time.to_zoned_datetime(TimeZone::UTC).date()
     };
     let periods: [(usize, PeriodOf); 3] = [
         (policy.daily, |date| (date.year(), date.day_of_year())),

@@ -80,7 +80,7 @@ impl Pki {
         ]);
         let mut roots = RootCertStore::empty();
         roots.add(self.ca.der().clone()).expect("authority");
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = okno_pki::provider();
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), Arc::clone(&provider))
             .build()
             .expect("verifier");

@@ -14,6 +14,7 @@ mod seal;
 pub use cache::Cache;
 
 use crate::{Bucket, BucketError, Condition, Object, now_ms};
+use digest_io::IoWrapper;
 use sha2::{Digest as _, Sha256};
 use std::{
     collections::BTreeMap,
@@ -141,11 +142,11 @@ impl ColdStore {
 
     /// Reads the whole file, and checks it against its id.
     pub fn verify(&self, file: &ColdFile) -> Result<(), BucketError> {
-        let mut hash = Sha256::new();
+        let mut hash = IoWrapper(Sha256::new());
         io::copy(&mut self.open(file)?, &mut hash).map_err(|error| {
             BucketError::within(&error).cloned().unwrap_or_else(|| BucketError::Failed(error.to_string()))
         })?;
-        if hash.finalize()[..] == file.id {
+        if hash.0.finalize()[..] == file.id {
             Ok(())
         } else {
             Err(BucketError::WrongBytes("a file has another SHA-256"))

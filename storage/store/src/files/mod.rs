@@ -21,6 +21,7 @@ pub use partial::{CompleteFile, Partial};
 pub use reader::Reader;
 pub use seal::CHUNK_BYTES;
 
+use digest_io::IoWrapper;
 use sha2::{Digest, Sha256};
 use std::{
     fs::{self, DirBuilder, File},
@@ -146,9 +147,9 @@ impl Files {
 
     /// Reads the whole file and checks its hash against its id. Returns its size in bytes.
     pub fn verify(&self, id: &Id) -> Result<u64, FileError> {
-        let (mut reader, mut hash) = (self.read(id)?, Sha256::new());
+        let (mut reader, mut hash) = (self.read(id)?, IoWrapper(Sha256::new()));
         let size = io::copy(&mut reader, &mut hash)?;
-        if Id::from(hash.finalize()) == *id { Ok(size) } else { Err(FileError::Damaged("another SHA-256")) }
+        if Id::from(hash.0.finalize()) == *id { Ok(size) } else { Err(FileError::Damaged("another SHA-256")) }
     }
 
     /// Durably stores everything that `plain` yields, replacing any existing replica, and returns the id and

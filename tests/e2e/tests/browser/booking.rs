@@ -40,7 +40,7 @@ async fn scan(kiosk: &Browser, field: &str, digits: &str) {
 
 /// Gives the quiet office one seat per slot, and opens it around the clock on the next days, even if they are holidays.
 async fn follow_windows(cluster: &Cluster, closed_day: Option<&str>) {
-    let today = Timestamp::now().to_zoned(TimeZone::UTC).date();
+    let today = Timestamp::now().to_zoned_datetime(TimeZone::UTC).date();
     let days = today
         .series(1.day())
         .take(9)

@@ -39,7 +39,7 @@ type Form = (String, Vec<u8>);
 async fn service(authority: &Path, certificate: &Path, key: &Path, forms: watch::Sender<Form>) -> u16 {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(authority).expect("PEM")).expect("an authority");
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = okno_pki::provider();
     let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider.clone()).build();
     let chain: Result<Vec<_>, _> = CertificateDer::pem_file_iter(certificate).expect("PEM").collect();
     let config = ServerConfig::builder_with_provider(provider)

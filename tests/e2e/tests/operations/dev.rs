@@ -264,13 +264,14 @@ fn check_living_office(oknoctl: &dyn Fn(&[&str]) -> serde_json::Value) {
     let settings = oknoctl(&["queue", "settings", "show", "--office", "tikhaya"]).to_string();
     assert!(settings.contains(r#""opens_minute":480"#), "{settings}");
     let zone = jiff::tz::TimeZone::fixed(jiff::tz::offset(7));
-    let today = jiff::Timestamp::now().to_zoned(zone.clone()).date();
+    let today = jiff::Timestamp::now().to_zoned_datetime(zone.clone()).date();
     // Only today is open around the clock.
     for day in today.series(jiff::Span::new().days(1)).skip(1).take(7) {
         let day = day.to_string();
         let slots = ["queue", "slots", "--office", "tikhaya", "--service", "mvd.passport", "--day", &day];
         for slot in items(&slots, "slots") {
-            let at = slot.as_str().unwrap().parse::<jiff::Timestamp>().unwrap().to_zoned(zone.clone());
+            let at =
+                slot.as_str().unwrap().parse::<jiff::Timestamp>().unwrap().to_zoned_datetime(zone.clone());
             assert!((8..20).contains(&at.hour()), "an appointment at {at}");
         }
     }

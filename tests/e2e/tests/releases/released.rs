@@ -331,7 +331,8 @@ async fn the_queue_goes_on(cluster: &Cluster) {
 
     let ticket = officer.take_ticket(OFFICE, people::SERVICE).await.expect("a ticket");
     assert!(tickets.iter().all(|before| before.number != ticket.number), "{} is used twice", ticket.number);
-    let day = (released::now().to_zoned(jiff::tz::TimeZone::UTC).date() + jiff::ToSpan::days(1)).to_string();
+    let day = (released::now().to_zoned_datetime(jiff::tz::TimeZone::UTC).date() + jiff::ToSpan::days(1))
+        .to_string();
     let slots = proto::ListSlotsRequest {
         office: OFFICE.into(),
         service: people::SERVICE.into(),

@@ -117,12 +117,11 @@ impl Client {
         eventually("the proxy's port", PATIENCE, async || TcpStream::connect(proxy).await.map(drop)).await;
         let mut roots = rustls::RootCertStore::empty();
         roots.add(CertificateDer::from_pem_file(authority(cluster)).unwrap()).unwrap();
-        let config =
-            rustls::ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-                .with_safe_default_protocol_versions()
-                .unwrap()
-                .with_root_certificates(roots)
-                .with_no_client_auth();
+        let config = rustls::ClientConfig::builder_with_provider(okno_pki::provider())
+            .with_safe_default_protocol_versions()
+            .unwrap()
+            .with_root_certificates(roots)
+            .with_no_client_auth();
         Self { connector: Arc::new(config).into(), proxy, name, host }
     }
 

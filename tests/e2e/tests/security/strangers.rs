@@ -69,12 +69,11 @@ async fn idle_connections_delay_no_handshake(cluster: &mut Cluster, pages: Socke
     cluster.wait_ready().await;
     let mut roots = rustls::RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(desk::tls(&cluster.file, &server).ca).unwrap()).unwrap();
-    let config =
-        rustls::ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-            .with_safe_default_protocol_versions()
-            .unwrap()
-            .with_root_certificates(roots)
-            .with_no_client_auth();
+    let config = rustls::ClientConfig::builder_with_provider(okno_pki::provider())
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_root_certificates(roots)
+        .with_no_client_auth();
     let _idle = Visitor::new(pages, 3).idle(150).await;
     let page = async {
         let stream = Visitor::new(pages, 2).connect().await;

@@ -8,8 +8,8 @@ use std::time::{Duration, SystemTime};
 /// Checks that the queue starts anew after `day`. Returns a case from each side of that midnight.
 async fn pass_the_end_of(day: Date) -> [proto::Case; 2] {
     let next = day.tomorrow().unwrap();
-    let midnight = Timestamp::from(next.to_zoned(tz::offset(7).to_time_zone()).unwrap());
-    let left = || SystemTime::from(midnight).duration_since(desk::now());
+    let midnight = Timestamp::from(next.to_zoned_datetime(tz::offset(7).to_time_zone()).unwrap());
+    let left = || SystemTime::try_from(midnight).unwrap().duration_since(desk::now());
     let mut cluster = Cluster::prepare(1);
     let time = Time::of(&mut cluster);
     time.forward(left().unwrap() - Duration::from_secs(1_800));

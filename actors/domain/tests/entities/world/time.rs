@@ -9,7 +9,7 @@ pub fn local(at_ms: i64) -> String {
     ));
     jiff::Timestamp::from_millisecond(at_ms)
         .expect("a moment")
-        .to_zoned(zone)
+        .to_zoned_datetime(zone)
         .strftime("%Y-%m-%dT%H:%M")
         .to_string()
 }

@@ -9,7 +9,7 @@ use proto::AccountKind;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::SystemTime;
-use totp_rs::{Algorithm, TOTP};
+use totp_rs::{Algorithm, Builder};
 
 /// The password of every person's account.
 pub const PASSWORD: &str = "совсем не секрет";
@@ -48,8 +48,13 @@ impl Factor {
         })
         .await;
         self.last_period.store(period, Ordering::Relaxed);
-        let codes = TOTP::new(Algorithm::SHA1, 6, 1, PERIOD_SECONDS, self.secret.to_vec());
-        codes.expect("a secret of 20 bytes").generate(period * PERIOD_SECONDS)
+        let codes = Builder::new()
+            .with_algorithm(Algorithm::SHA1)
+            .with_digits(6)
+            .with_step_duration(PERIOD_SECONDS)
+            .with_secret(self.secret.to_vec())
+            .build();
+        codes.expect("a secret of 20 bytes").generate(period * PERIOD_SECONDS).to_string()
     }
 }
 

@@ -12,7 +12,7 @@ use argon2::{Algorithm, Argon2, Params, Version};
 use rand::{RngCore, rngs::OsRng};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use totp_rs::{Algorithm as CodeAlgorithm, TOTP};
+use totp_rs::{Algorithm as CodeAlgorithm, Builder};
 use unicode_normalization::UnicodeNormalization;
 
 /// The Argon2id memory cost in KiB. It and [`PASSES`] follow OWASP's password storage cheat sheet for one
@@ -207,10 +207,16 @@ impl SecondFactor {
     pub fn check(&self, code: &str, now_seconds: u64) -> Option<CodeMatch> {
         let digits: String = code.chars().filter(|c| !c.is_whitespace() && *c != '-').collect();
         if digits.len() == 6 && digits.bytes().all(|byte| byte.is_ascii_digit()) {
-            let codes = TOTP::new(CodeAlgorithm::SHA1, 6, 1, PERIOD_SECONDS, self.secret.to_vec()).ok()?;
+            let codes = Builder::new()
+                .with_algorithm(CodeAlgorithm::SHA1)
+                .with_digits(6)
+                .with_step_duration(PERIOD_SECONDS)
+                .with_secret(self.secret.to_vec())
+                .build()
+                .ok()?;
             let now = now_seconds / PERIOD_SECONDS;
             return (now.saturating_sub(1)..=now + 1)
-                .find(|period| codes.generate(period * PERIOD_SECONDS) == digits)
+                .find(|period| codes.generate(period * PERIOD_SECONDS).to_string() == digits)
                 .map(CodeMatch::Period);
         }
         let typed = digest(code);
@@ -225,7 +231,7 @@ impl SecondFactor {
     fn from_bytes(bytes: &[u8]) -> Option<Self> {
         let (secret, rest) = bytes.split_at_checked(SECRET_BYTES)?;
         let mut recovery = [[0; DIGEST_BYTES]; RECOVERY_CODES];
-        for (digest, part) in recovery.iter_mut().zip(rest.chunks_exact(DIGEST_BYTES)) {
+        for (digest, part) in recovery.iter_mut().zip(rest.as_chunks::<DIGEST_BYTES>().0) {
             digest.copy_from_slice(part);
         }
         Some(Self { secret: secret.try_into().ok()?, recovery, phone: String::new() })

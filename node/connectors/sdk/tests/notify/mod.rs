@@ -246,7 +246,7 @@ async fn a_gateway_is_authenticated_by_its_certificate() {
     let gateway = Gateway::start().await;
     let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
     let key = rustls_pki_types::PrivateKeyDer::Pkcs8(made.signing_key.serialize_der().into());
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = okno_pki::provider();
     let config = rustls::ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
     let config =
         config.expect("versions").with_no_client_auth().with_single_cert(vec![made.cert.der().clone()], key);

@@ -56,7 +56,9 @@ impl Raster {
             255 => bytes,
             ..255 => bytes.into_iter().map(|sample| scaled(sample.into())).collect(),
             _ => bytes
-                .chunks_exact(2)
+                .as_chunks::<2>()
+                .0
+                .iter()
                 .map(|pair| scaled(u32::from(pair[0]) << 8 | u32::from(pair[1])))
                 .collect(),
         };

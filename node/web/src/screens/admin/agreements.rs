@@ -18,7 +18,7 @@ pub fn routes() -> Pages {
     )
 }
 
-async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Html> {
     let (l, found) = (admin.l, admin.call(v1::ListAuthoritiesRequest { read: None }).await?);
     let title = l.t("Соглашения с ведомствами", "Agreements with authorities");
     let content = html! {
@@ -78,7 +78,7 @@ async fn read(admin: &SignedIn, code: &str) -> PageResult<(v1::Authority, v1::Ag
     ))
 }
 
-async fn show(admin: SignedIn, Path(code): Path<String>) -> PageResult<Markup> {
+async fn show(admin: SignedIn, Path(code): Path<String>) -> PageResult<Html> {
     let (l, (authority, own)) = (admin.l, read(&admin, &code).await?);
     let all = names::service_list(&admin.visit).await?;
     let services = all.find("").into_iter().filter(|one| one.authority == code && one.parent.is_empty());

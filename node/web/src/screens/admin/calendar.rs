@@ -63,7 +63,7 @@ fn source(l: Language) -> Inputs<v1::Source> {
     inputs! { l, v1::Source { act: Control::Line.label("Постановление или закон", "The decree or law") } }
 }
 
-async fn show(admin: SignedIn, Query(which): Query<Which>) -> PageResult<Markup> {
+async fn show(admin: SignedIn, Query(which): Query<Which>) -> PageResult<Html> {
     let (l, year, region) = (admin.l, which.year(), which.region.as_str());
     let stored = catalogue::calendar(&admin, year, region).await?;
     let mut own = stored.clone().unwrap_or_default();
@@ -102,7 +102,7 @@ async fn show(admin: SignedIn, Query(which): Query<Which>) -> PageResult<Markup>
     Ok(admin.page(&title, content))
 }
 
-async fn check(admin: SignedIn, Query(which): Query<Which>, posted: Posted) -> PageResult<Markup> {
+async fn check(admin: SignedIn, Query(which): Query<Which>, posted: Posted) -> PageResult<Html> {
     let (l, year, region) = (admin.l, which.year(), which.region.as_str());
     let stored = catalogue::calendar(&admin, year, region).await?.unwrap_or_default();
     let mut own = days(l, region).read(&posted, stored.clone())?;

@@ -38,7 +38,7 @@ pub async fn calendar(admin: &SignedIn, year: i32, region: &str) -> PageResult<O
     }
 }
 
-async fn show(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn show(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Html> {
     let l = admin.l;
     let services = names::service_titles(&admin.visit).await?;
     let year = i32::from(time::today(0).year());
@@ -206,12 +206,12 @@ async fn compare_records(
     Ok(entries)
 }
 
-async fn check(admin: SignedIn, form: Multipart) -> PageResult<Markup> {
+async fn check(admin: SignedIn, form: Multipart) -> PageResult<Html> {
     preview(&admin, read_upload(admin.l, form).await?.1).await
 }
 
 /// Shows what loading the files would change, and offers to load them.
-pub async fn preview(admin: &SignedIn, mut files: Vec<File>) -> PageResult<Markup> {
+pub async fn preview(admin: &SignedIn, mut files: Vec<File>) -> PageResult<Html> {
     for file in &mut files {
         file.seen = replaced(admin, file).await?.unwrap_or_default();
     }
@@ -266,7 +266,7 @@ pub async fn preview(admin: &SignedIn, mut files: Vec<File>) -> PageResult<Marku
 }
 
 impl Entry {
-    fn markup(&self, l: Language) -> Markup {
+    fn markup(&self, l: Language) -> Html {
         let kind = match self.kind {
             "service" => l.t("услуга", "service"),
             "authority" => l.t("ведомство", "authority"),
@@ -275,7 +275,7 @@ impl Entry {
         html! { (kind) " " strong { @if self.name.is_empty() { (self.code) } @else { (self.name) } } @if !self.name.is_empty() { " " small { (self.code) } } }
     }
 
-    fn difference(&self, l: Language) -> Markup {
+    fn difference(&self, l: Language) -> Html {
         html! {
             h3 { (self.markup(l)) }
             table {

@@ -13,7 +13,7 @@ pub fn routes() -> Pages {
     Pages::new().route("/admin/cluster", ADMINS, get(show)).route("/admin/cluster/now", ADMINS, get(fragment))
 }
 
-async fn show(admin: SignedIn) -> PageResult<Markup> {
+async fn show(admin: SignedIn) -> PageResult<Html> {
     let l = admin.l;
     let now = render(&admin.visit).await?;
     let content = html! {
@@ -24,11 +24,11 @@ async fn show(admin: SignedIn) -> PageResult<Markup> {
 }
 
 /// Renders only the status section, which an open page fetches periodically.
-async fn fragment(visit: Visit) -> PageResult<Markup> {
+async fn fragment(visit: Visit) -> PageResult<Html> {
     render(&visit).await
 }
 
-async fn render(visit: &Visit) -> PageResult<Markup> {
+async fn render(visit: &Visit) -> PageResult<Html> {
     let l = visit.l;
     let (status, alarms, offices) = tokio::try_join!(
         visit.background(v1::GetStatusRequest {}),
@@ -72,7 +72,7 @@ fn is_urgent(alarm: &v1::Alarm) -> bool {
 }
 
 /// Renders the state of each part of the service, as `oknoctl doctor` lists them.
-fn checks(l: Language, alarms: &[v1::Alarm]) -> Markup {
+fn checks(l: Language, alarms: &[v1::Alarm]) -> Html {
     let worst =
         |area| alarms.iter().filter(|alarm| advice::of(&alarm.runbook).area == area).map(is_urgent).max();
     html! {
@@ -98,7 +98,7 @@ fn checks(l: Language, alarms: &[v1::Alarm]) -> Markup {
 }
 
 /// Renders the alarms of one kind, which may be active on several nodes.
-fn card(l: Language, group: &[&v1::Alarm], offset: i32) -> Markup {
+fn card(l: Language, group: &[&v1::Alarm], offset: i32) -> Html {
     let Some(first) = group.first() else { return html! {} };
     let advice = advice::of(&first.runbook);
     let title = if l == Language::English { advice.title_en } else { &first.text_ru };

@@ -36,7 +36,7 @@ pub fn workstation(window: &v1::Window) -> String {
 
 /// Renders a button that issues a new code for a device. `place` holds the office and window to assign it to.
 /// Empty values leave the assignment unchanged.
-pub fn code_button(l: Language, kind: AccountKind, id: &str, place: [&str; 2], label: &str) -> Markup {
+pub fn code_button(l: Language, kind: AccountKind, id: &str, place: [&str; 2], label: &str) -> Html {
     let label =
         if label.is_empty() { l.t("Код для подключения", "Code to connect") } else { label };
     let fields = html! {
@@ -50,7 +50,7 @@ pub fn code_button(l: Language, kind: AccountKind, id: &str, place: [&str; 2], l
 }
 
 /// Renders a device's name and when it was last used.
-pub fn state(l: Language, kind: AccountKind, id: &str, accounts: &[v1::Account], offset: i32) -> Markup {
+pub fn state(l: Language, kind: AccountKind, id: &str, accounts: &[v1::Account], offset: i32) -> Html {
     if id.is_empty() {
         return html! { (l.t("нет", "none")) };
     }
@@ -78,7 +78,7 @@ pub fn boards_of(office: &v1::Office) -> &[String] {
 }
 
 /// Renders an office's kiosks and boards, with buttons to add new ones.
-pub fn of_office(l: Language, office: &v1::Office, accounts: &[v1::Account]) -> Markup {
+pub fn of_office(l: Language, office: &v1::Office, accounts: &[v1::Account]) -> Html {
     let (listed, named) = (boards_of(office), format!("board-{}", office.code));
     let mut boards: Vec<&String> = accounts
         .iter()
@@ -118,7 +118,7 @@ pub fn of_office(l: Language, office: &v1::Office, accounts: &[v1::Account]) -> 
     }
 }
 
-async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Html> {
     let l = admin.l;
     let accounts = every!(admin.call, ListAccountsRequest {}, accounts);
     let offices = directory::all_offices(&admin).await?;
@@ -202,7 +202,7 @@ fn kind_of(l: Language, fields: &Posted) -> PageResult<AccountKind> {
     kind.filter(|kind| !kind_label(l, *kind).is_empty()).ok_or_else(|| PageError::not_found(l))
 }
 
-async fn code(admin: SignedIn, fields: Posted) -> PageResult<Markup> {
+async fn code(admin: SignedIn, fields: Posted) -> PageResult<Html> {
     let (l, id, code) = (admin.l, fields.get("id"), fields.get("code"));
     let kind = kind_of(l, &fields)?;
     // Assign the device first, so that a workstation already in use elsewhere is refused before anything

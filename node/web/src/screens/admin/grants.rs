@@ -23,7 +23,7 @@ fn kinds(l: Language) -> [(&'static str, &'static str); 3] {
     ]
 }
 
-fn link(kind: &str, id: &str) -> Markup {
+fn link(kind: &str, id: &str) -> Html {
     html! { a href=(url_with(ONE, &[("kind", kind), ("id", id)])) { (kind) "/" (id) } }
 }
 
@@ -40,7 +40,7 @@ pub(crate) fn reach(l: Language, grant: &v1::Grant) -> &'static str {
     }
 }
 
-async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Html> {
     let l = admin.l;
     let found = admin.call(v1::ListGrantsRequest::default()).await?;
     let strict = found.mode() == AccessMode::Strict;
@@ -114,7 +114,7 @@ async fn one(
     admin: SignedIn,
     Query(identity): Query<Identity>,
     Query(done): Query<Done>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let l = admin.l;
     // People paste the whole identity, whose kind then wins over the chosen one.
     let mut typed = identity.id.rsplit('/').map(str::trim);

@@ -132,7 +132,7 @@ fn text(l: Language, message: &Message) -> &str {
     message.of(l == Language::English)
 }
 
-async fn show(signed: SignedIn) -> PageResult<Markup> {
+async fn show(signed: SignedIn) -> PageResult<Html> {
     let l = signed.l;
     let title = l.t("Импорт услуг", "Import of services");
     let file = |name: &str, label: &str, hint: &str| {
@@ -205,7 +205,7 @@ async fn check(
     signed: SignedIn,
     Extension(uploads): Extension<Arc<Uploads>>,
     form: Multipart,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let upload = Arc::new(read_upload(signed.l, form).await?);
     respond(&signed, &uploads, upload, forms::new_id(), true).await
 }
@@ -219,7 +219,7 @@ async fn confirm(
     signed: SignedIn,
     Extension(uploads): Extension<Arc<Uploads>>,
     Form(token): Form<Token>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let Kept { upload, token, .. } = uploads.find(&signed, &token.upload)?;
     respond(&signed, &uploads, upload, token, false).await
 }
@@ -238,7 +238,7 @@ async fn remap(
     Extension(uploads): Extension<Arc<Uploads>>,
     Query(token): Query<Token>,
     posted: Posted,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let Kept { upload, token, reading, .. } = uploads.find(&signed, &token.upload)?;
     let mut upload =
         Upload { mapping: mapping::apply(&reading, &upload.mapping, &posted), ..Upload::clone(&upload) };
@@ -266,7 +266,7 @@ async fn respond(
     upload: Arc<Upload>,
     token: String,
     dry_run: bool,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let l = signed.l;
     let (report, reading) = match uploads.run(signed, &upload, dry_run).await? {
         Ok((report, reading)) => (Ok(report), Arc::new(reading)),
@@ -327,7 +327,7 @@ async fn respond(
     Ok(page::full(signed, title, content))
 }
 
-fn findings(l: Language, report: &Report, severity: Severity) -> Markup {
+fn findings(l: Language, report: &Report, severity: Severity) -> Html {
     let all = report.findings(severity, l == Language::English);
     let more = |count: usize, shown: usize| html! { @if count > shown { (l.t("и ещё ", "and another ")) (count - shown) } };
     html! {

@@ -69,12 +69,12 @@ impl SignedIn {
         })
     }
 
-    fn page(&self, title: &str, content: Markup) -> Markup {
+    fn page(&self, title: &str, content: Html) -> Html {
         page::full(self, title, content)
     }
 
     /// Renders a page of an office's section, with the tabs that lead to its other pages.
-    fn office_page(&self, office: &v1::Office, content: Markup) -> Markup {
+    fn office_page(&self, office: &v1::Office, content: Html) -> Html {
         let l = self.l;
         let tabs = [
             (
@@ -122,7 +122,7 @@ struct Done {
 }
 
 impl Done {
-    fn note(&self, l: Language) -> Markup {
+    fn note(&self, l: Language) -> Html {
         let message = match self.done.as_str() {
             "saved" => l.t("Сохранено", "Saved"),
             "removed" => l.t("Удалено", "Removed"),
@@ -180,7 +180,7 @@ fn check_unchanged<M: Message + PartialEq>(
 }
 
 /// Renders a search box that hides the rows of `list` that lack the typed words.
-fn filter_box(l: Language, list: &str) -> Markup {
+fn filter_box(l: Language, list: &str) -> Html {
     html! {
         div.field.narrow.unprinted {
             label for="narrow" { (l.t("Найти", "Find")) }

@@ -52,7 +52,7 @@ fn stored(l: Language, rules: &DocumentMut, occasion: &str) -> PageResult<Texts>
     Ok(Texts { sms: text("sms"), subject: text("subject"), mail: text("mail") })
 }
 
-async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Html> {
     let (l, rules) = (admin.l, rules(&admin).await?);
     let title = l.t("Тексты уведомлений", "Texts of notices");
     let content = html! {
@@ -71,7 +71,7 @@ async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Markup> {
     Ok(admin.page(title, content))
 }
 
-async fn show(admin: SignedIn, Path(code): Path<String>, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn show(admin: SignedIn, Path(code): Path<String>, Query(done): Query<Done>) -> PageResult<Html> {
     let (l, rules) = (admin.l, rules(&admin).await?);
     let (own, title) = (stored(l, &rules, &code)?, occasion(l, &code));
     // The audit trail records a dry run like a change, so samples are shown only after one.

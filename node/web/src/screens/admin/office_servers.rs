@@ -23,7 +23,7 @@ fn path(office: &str) -> String {
     url_with("/admin/machines/one", &[("office", office)])
 }
 
-async fn list(admin: SignedIn) -> PageResult<Markup> {
+async fn list(admin: SignedIn) -> PageResult<Html> {
     let l = admin.l;
     let known = admin.call(v1::ListOfficeMachinesRequest::default()).await?.offices;
     let offices = directory::all_offices(&admin).await?;
@@ -58,7 +58,7 @@ async fn office(admin: &SignedIn, fields: &Posted) -> PageResult<v1::Office> {
     Ok(admin.call(request).await?.office.unwrap_or_default())
 }
 
-async fn one(admin: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+async fn one(admin: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let (l, office) = (admin.l, office(&admin, &query).await?);
     let (servers, offset) = (office_server::of(&admin, &office.code).await?, office.utc_offset_minutes);
     let content = html! {
@@ -87,7 +87,7 @@ async fn one(admin: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup>
     Ok(admin.office_page(&office, content))
 }
 
-fn invite_form(l: Language, office: &str, servers: &v1::OfficeMachines) -> Markup {
+fn invite_form(l: Language, office: &str, servers: &v1::OfficeMachines) -> Html {
     let replaces = servers.machines.iter().any(|one| one.stage() != MachineStage::GivenUp);
     let consequence = match replaces {
         true => l.t(
@@ -106,7 +106,7 @@ fn invite_form(l: Language, office: &str, servers: &v1::OfficeMachines) -> Marku
     office_server::confirm_form(summary, consequence, "/admin/machines/invite", button, fields)
 }
 
-fn admit_form(l: Language, office: &str, generation: u64) -> Markup {
+fn admit_form(l: Language, office: &str, generation: u64) -> Html {
     office_server::confirm_form(
         l.t("Принять его дела и записи", "Admit it"),
         l.t(
@@ -119,7 +119,7 @@ fn admit_form(l: Language, office: &str, generation: u64) -> Markup {
     )
 }
 
-async fn invite(admin: SignedIn, fields: Posted) -> PageResult<Markup> {
+async fn invite(admin: SignedIn, fields: Posted) -> PageResult<Html> {
     let (l, office, code) = (admin.l, office(&admin, &fields).await?, fields.get("code"));
     let meta = fields.meta();
     admin

@@ -32,7 +32,7 @@ const ZONES: [(i32, &str, &str); 11] = [
     (720, "Asia/Kamchatka", "Камчатка"),
 ];
 
-async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Html> {
     let l = admin.l;
     let offices = directory::all_offices(&admin).await?;
     let content = html! {
@@ -133,7 +133,7 @@ fn detail_fields(
     ]
 }
 
-fn form(l: Language, office: &v1::Office, adding: bool) -> Markup {
+fn form(l: Language, office: &v1::Office, adding: bool) -> Html {
     let value = |minutes: i32, zone: &str| format!("{minutes} {zone}");
     let mut details = office.details.clone().unwrap_or_default();
     let now = value(office.utc_offset_minutes, &office.time_zone);
@@ -197,7 +197,7 @@ fn from_form(fields: &Posted, office: v1::Office) -> v1::Office {
     }
 }
 
-async fn add(admin: SignedIn) -> PageResult<Markup> {
+async fn add(admin: SignedIn) -> PageResult<Html> {
     let l = admin.l;
     // Default to the region and time zone of an existing office, which a new one most likely shares.
     let first =
@@ -280,7 +280,7 @@ pub async fn read_versioned(admin: &SignedIn, code: &str) -> PageResult<(v1::Off
     Ok((found.office.unwrap_or_default(), found.windows, found.version))
 }
 
-async fn one(admin: SignedIn, Query(code): Query<Code>, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn one(admin: SignedIn, Query(code): Query<Code>, Query(done): Query<Done>) -> PageResult<Html> {
     let l = admin.l;
     let (office, at) = read(&admin, &code.code).await?;
     let accounts = every!(admin.call, ListAccountsRequest {}, accounts);

@@ -33,7 +33,7 @@ struct Find {
     find: String,
 }
 
-async fn list(admin: SignedIn, Query(done): Query<Done>, Form(find): Form<Find>) -> PageResult<Markup> {
+async fn list(admin: SignedIn, Query(done): Query<Done>, Form(find): Form<Find>) -> PageResult<Html> {
     let l = admin.l;
     let rows = rows(&admin, &find.find).await?;
     let content = html! {
@@ -54,7 +54,7 @@ async fn list(admin: SignedIn, Query(done): Query<Done>, Form(find): Form<Find>)
     Ok(admin.page(l.t("Сотрудники", "People"), content))
 }
 
-async fn fragment(admin: SignedIn, Form(find): Form<Find>) -> PageResult<Markup> {
+async fn fragment(admin: SignedIn, Form(find): Form<Find>) -> PageResult<Html> {
     rows(&admin, &find.find).await
 }
 
@@ -70,7 +70,7 @@ async fn accounts(admin: &SignedIn, ids: Vec<String>) -> PageResult<BTreeMap<Str
     Ok(accounts.into_iter().map(|account| (account.id.clone(), account)).collect())
 }
 
-async fn rows(admin: &SignedIn, find: &str) -> PageResult<Markup> {
+async fn rows(admin: &SignedIn, find: &str) -> PageResult<Html> {
     let l = admin.l;
     let (people, (offices, names)) =
         tokio::try_join!(directory::all_people(admin), directory::named_offices(admin))?;
@@ -106,7 +106,7 @@ async fn rows(admin: &SignedIn, find: &str) -> PageResult<Markup> {
 }
 
 /// Renders the state of a person's account: no password, locked or last used, and its sign-in methods.
-fn access(l: Language, account: Option<&v1::Account>, offset: i32) -> Markup {
+fn access(l: Language, account: Option<&v1::Account>, offset: i32) -> Html {
     let Some(account) = account else {
         return html! { span.tag.bad { (l.t("нет пароля", "no password")) } };
     };
@@ -126,7 +126,7 @@ async fn form(
     person: &v1::OfficePerson,
     offices: &[v1::Office],
     adding: bool,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let (l, position) = (admin.l, person.position.clone().unwrap_or_default());
     let authorities = admin.call(v1::ListAuthoritiesRequest::default()).await?.authorities;
     let authorities = authorities.iter().map(|one| (one.code.as_str(), labels::text(l, one.name.as_ref())));
@@ -164,7 +164,7 @@ async fn form(
     })
 }
 
-async fn add(admin: SignedIn) -> PageResult<Markup> {
+async fn add(admin: SignedIn) -> PageResult<Html> {
     let l = admin.l;
     let offices = directory::all_offices(&admin).await?;
     let person = v1::OfficePerson { role: Role::Officer.name().to_owned(), ..Default::default() };
@@ -205,7 +205,7 @@ fn from_form(l: Language, fields: &Posted) -> PageResult<v1::OfficePerson> {
     Ok(v1::OfficePerson { person_id: id, name: name.to_owned(), role: role.to_owned(), offices, position })
 }
 
-async fn create(admin: SignedIn, fields: Posted) -> PageResult<Markup> {
+async fn create(admin: SignedIn, fields: Posted) -> PageResult<Html> {
     let l = admin.l;
     let mut person = from_form(l, &fields)?;
     // The sign-in page converts names to lowercase.
@@ -236,7 +236,7 @@ async fn issue_password(
     fields: &Posted,
     n: u32,
     person: &v1::OfficePerson,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let (l, code) = (admin.l, fields.get("code"));
     let request = v1::PutAccountRequest {
         meta: forms::meta(fields.get("request"), n),
@@ -275,7 +275,7 @@ async fn person_versioned(admin: &SignedIn, id: &str) -> PageResult<(v1::OfficeP
     Ok((found.person.unwrap_or_default(), found.version))
 }
 
-async fn one(admin: SignedIn, Query(id): Query<Id>, Query(done): Query<Done>) -> PageResult<Markup> {
+async fn one(admin: SignedIn, Query(id): Query<Id>, Query(done): Query<Done>) -> PageResult<Html> {
     let l = admin.l;
     let person = person(&admin, &id.id).await?;
     let account = accounts(&admin, vec![person.person_id.clone()]).await?.remove(&person.person_id);
@@ -368,7 +368,7 @@ fn other_person_id(admin: &SignedIn, fields: &Posted) -> PageResult<String> {
     ))
 }
 
-async fn password(admin: SignedIn, fields: Posted) -> PageResult<Markup> {
+async fn password(admin: SignedIn, fields: Posted) -> PageResult<Html> {
     let person = person(&admin, &other_person_id(&admin, &fields)?).await?;
     issue_password(&admin, &fields, 0, &person).await
 }

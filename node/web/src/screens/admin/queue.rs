@@ -60,7 +60,7 @@ async fn show(
     admin: SignedIn,
     Query(query): Query<OfficeQuery>,
     Query(done): Query<Done>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let l = admin.l;
     let offices = directory::all_offices(&admin).await?;
     let chosen = offices.iter().find(|office| office.code == query.office).or(offices.first());

@@ -75,11 +75,11 @@ fn parse_time(text: &str) -> Option<u32> {
 
 /// Renders a text input for a table cell. Its row and column headers label it visually, and `words` is its
 /// accessible name.
-fn cell(name: &str, value: &str, words: &str) -> Markup {
+fn cell(name: &str, value: &str, words: &str) -> Html {
     html! { input name=(name) value=(value) aria-label=(words) autocomplete="off" spellcheck="false"; }
 }
 
-fn checkbox(name: &str, on: bool, words: &str) -> Markup {
+fn checkbox(name: &str, on: bool, words: &str) -> Html {
     html! { label { input type="checkbox" name=(name) value="1" checked[on]; (words) } }
 }
 
@@ -89,7 +89,7 @@ pub fn markup(
     settings: &QueueSettings,
     services: &[&v1::ServiceSummary],
     searched: bool,
-) -> Markup {
+) -> Html {
     let mut settings = settings.clone();
     let booking = settings.booking.clone().unwrap_or_default();
     let days: Vec<String> = settings.closed_days.iter().map(|day| time::day(day)).collect();
@@ -145,7 +145,7 @@ pub fn markup(
     }
 }
 
-fn numbers(l: Language, numbers: &[NumericSetting], settings: &mut QueueSettings) -> Markup {
+fn numbers(l: Language, numbers: &[NumericSetting], settings: &mut QueueSettings) -> Html {
     html! {
         div.numbers { @for number in numbers {
             (field(Field { name: number.name, label: l.t(number.ru, number.en), value: &(number.value_mut)(settings).unwrap_or_default().to_string(), digits: true, ..Field::default() }))
@@ -153,7 +153,7 @@ fn numbers(l: Language, numbers: &[NumericSetting], settings: &mut QueueSettings
     }
 }
 
-fn hours(l: Language, hours: &[DayHours]) -> Markup {
+fn hours(l: Language, hours: &[DayHours]) -> Html {
     html! {
         table.tight {
             (columns(l, &[Column::Text("День", "Day"), Column::Text("Открывается", "Opens"), Column::Text("Закрывается", "Closes")]))
@@ -171,7 +171,7 @@ fn hours(l: Language, hours: &[DayHours]) -> Markup {
     }
 }
 
-fn categories(l: Language, categories: &[PriorityCategory]) -> Markup {
+fn categories(l: Language, categories: &[PriorityCategory]) -> Html {
     let spare = PriorityCategory::default();
     html! {
         table.tight {
@@ -192,7 +192,7 @@ fn groups(
     settings: &QueueSettings,
     booking: &v1::BookingSettings,
     services: &[&v1::ServiceSummary],
-) -> Markup {
+) -> Html {
     let spare = ServiceGroup::default();
     let own = |code: &str| settings.groups.iter().find(|group| group.services.iter().any(|one| one == code));
     let step = |code: &str| booking.services.iter().find(|slots| slots.service == code);

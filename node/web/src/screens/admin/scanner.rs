@@ -15,7 +15,7 @@ pub fn routes() -> Pages {
 }
 
 /// Renders the scanner's part of an existing window's page.
-pub fn panel(admin: &SignedIn, window: &v1::Window) -> Markup {
+pub fn panel(admin: &SignedIn, window: &v1::Window) -> Html {
     let (l, scanner) = (admin.l, window.scanner.clone().unwrap_or_default());
     let dpi = if scanner.dpi == 0 { String::new() } else { scanner.dpi.to_string() };
     let place = html! {
@@ -73,7 +73,7 @@ async fn save(admin: SignedIn, fields: Posted) -> PageResult {
 }
 
 /// Asks the listed scanner for its capabilities, from the server of this page.
-async fn check(admin: SignedIn, fields: Posted) -> PageResult<Markup> {
+async fn check(admin: SignedIn, fields: Posted) -> PageResult<Html> {
     let (l, (window, _)) = (admin.l, window(&admin, &fields).await?);
     let listed = window.scanner.as_ref().ok_or_else(|| PageError::not_found(l))?;
     let found = async {

@@ -9,13 +9,13 @@ pub struct Secret<'a> {
     pub label: &'a str,
     pub code: &'a str,
     /// Instructions for using the code.
-    pub instructions: Markup,
+    pub instructions: Html,
     /// The URL of the Done button.
     pub back: &'a str,
 }
 
 impl Secret<'_> {
-    pub fn page(&self, admin: &SignedIn) -> Markup {
+    pub fn page(&self, admin: &SignedIn) -> Html {
         let l = admin.l;
         let groups = self.code.as_bytes().chunks(4).map(String::from_utf8_lossy);
         let content = html! {

@@ -6,7 +6,7 @@ use crate::prelude::*;
 
 /// Renders the panel. It is empty for roles that do not sign, and if the call fails, as it does on a node of
 /// the previous release.
-pub(super) async fn panel(admin: &SignedIn, person: &v1::OfficePerson) -> Markup {
+pub(super) async fn panel(admin: &SignedIn, person: &v1::OfficePerson) -> Html {
     let l = admin.l;
     if !is_among(&person.role, CLERKS) {
         return html! {};

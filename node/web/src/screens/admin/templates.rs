@@ -45,7 +45,7 @@ struct Search {
     q: Option<String>,
 }
 
-async fn list(admin: SignedIn, Query(done): Query<Done>, Query(search): Query<Search>) -> PageResult<Markup> {
+async fn list(admin: SignedIn, Query(done): Query<Done>, Query(search): Query<Search>) -> PageResult<Html> {
     let l = admin.l;
     let all = admin.call(v1::ListFormsRequest::default()).await?.forms;
     let (services, titles) =
@@ -94,7 +94,7 @@ async fn show(
     admin: SignedIn,
     Path(form): Path<String>,
     Query(params): Query<TemplateParams>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let found = read(&admin, &form, &params.service, params.version).await?;
     // A template that no longer validates must still open, so that it can be fixed.
     let sheet = preview(&admin, &form, found.template.clone().into()).await.map(|preview| preview.sheet);
@@ -108,7 +108,7 @@ async fn editor(
     seen: u32,
     note: &str,
     sheet: PageResult<String>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let (offset, titles) =
         tokio::try_join!(names::region_offset(&admin.visit), names::service_titles(&admin.visit))?;
     let l = admin.l;
@@ -150,7 +150,7 @@ async fn editor(
     Ok(admin.page(&summary.name, content))
 }
 
-fn versions(l: Language, summary: &v1::FormSummary, versions: &[v1::FormVersion], offset: i32) -> Markup {
+fn versions(l: Language, summary: &v1::FormSummary, versions: &[v1::FormVersion], offset: i32) -> Html {
     let (form, service) = (&summary.form, &summary.service);
     let back = match service.as_str() {
         "" => l.t("Вернуть шаблон из поставки", "Back to the shipped template"),

@@ -24,7 +24,7 @@ pub async fn table(
     office: &v1::Office,
     windows: &[v1::Window],
     accounts: &[v1::Account],
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let l = admin.l;
     let desks = v1::ListDesksRequest { office: office.code.clone(), ..Default::default() };
     let desks = admin.call(desks).await?.desks;
@@ -116,7 +116,7 @@ fn prefix_labels(l: Language, letters: letters::Letters<'_>) -> BTreeMap<String,
     letters.into_iter().map(|(letter, of)| (letter.to_owned(), names(of))).collect()
 }
 
-async fn one(admin: SignedIn, Query(query): Query<WindowQuery>) -> PageResult<Markup> {
+async fn one(admin: SignedIn, Query(query): Query<WindowQuery>) -> PageResult<Html> {
     let l = admin.l;
     let (office, windows) = offices::read(&admin, &query.office).await?;
     let adding = query.number.is_empty();

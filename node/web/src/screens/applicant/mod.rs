@@ -52,7 +52,7 @@ impl ReceiptForm {
     }
 
     /// Renders hidden fields that pass the receipt on to the next form.
-    fn fields(&self) -> Markup {
+    fn fields(&self) -> Html {
         html! {
             input type="hidden" name="number" value=(self.number);
             input type="hidden" name="code" value=(self.code);
@@ -60,7 +60,7 @@ impl ReceiptForm {
     }
 }
 
-pub(super) fn frame(l: Language, title: &str, content: Markup) -> Markup {
+pub(super) fn frame(l: Language, title: &str, content: Html) -> Html {
     site::page(l, title, "applicant", content)
 }
 
@@ -78,7 +78,7 @@ impl ReceiptPage {
         Self { l, title, action: "/status", button: l.t("Узнать", "Show") }
     }
 
-    pub fn render(&self, number: &str, code: &str, refusal: Option<&PageError>) -> Markup {
+    pub fn render(&self, number: &str, code: &str, refusal: Option<&PageError>) -> Html {
         let l = self.l;
         let content = html! {
             h1 { (self.title) }
@@ -100,7 +100,7 @@ impl ReceiptPage {
     }
 
     /// Responds with the next page, or after a refusal with the form as it was filled in.
-    pub fn or_again(&self, number: &str, code: &str, next: PageResult<Markup>) -> PageResult {
+    pub fn or_again(&self, number: &str, code: &str, next: PageResult<Html>) -> PageResult {
         match next {
             Err(error) if error.status == StatusCode::UNPROCESSABLE_ENTITY => {
                 Ok((error.response_status(), self.render(number, code, Some(&error))).into_response())
@@ -110,7 +110,7 @@ impl ReceiptPage {
     }
 }
 
-async fn begin(visit: Visit) -> Markup {
+async fn begin(visit: Visit) -> Html {
     ReceiptPage::of_status(visit.l).render("", "", None)
 }
 

@@ -12,13 +12,13 @@ use crate::{
 use okno_client::v1::CaseState;
 
 /// Renders the status page of a case. `done` is a success message for the action just performed, or empty.
-pub(super) async fn show(visit: &Visit, asked: &ReceiptForm, done: &str) -> PageResult<Markup> {
+pub(super) async fn show(visit: &Visit, asked: &ReceiptForm, done: &str) -> PageResult<Html> {
     let request = v1::GetProgressRequest { receipt: asked.receipt(), ..Default::default() };
     let progress = visit.call(request).await.map_err(explain_lockout)?;
     Ok(page(visit.l, asked, &progress, done))
 }
 
-fn page(l: Language, asked: &ReceiptForm, progress: &v1::GetProgressResponse, done: &str) -> Markup {
+fn page(l: Language, asked: &ReceiptForm, progress: &v1::GetProgressResponse, done: &str) -> Html {
     // A case can be rated after its result was issued, even if it has been archived since.
     let issued = progress.state() == CaseState::Issued
         || progress.history.iter().any(|entry| entry.state() == CaseState::Issued);
@@ -59,7 +59,7 @@ fn page(l: Language, asked: &ReceiptForm, progress: &v1::GetProgressResponse, do
 
 /// Renders a case's state, its dates and what to do next, with the page's `h1`. It names no person,
 /// so a kiosk may show it in a hall.
-pub fn case_state(l: Language, progress: &v1::GetProgressResponse) -> Markup {
+pub fn case_state(l: Language, progress: &v1::GetProgressResponse) -> Html {
     let (status, state) = (StatusText::of_case(l, progress), progress.state());
     html! {
         section.state data-state=(state.as_str_name()) {
@@ -131,7 +131,7 @@ fn obligations(l: Language, progress: &v1::GetProgressResponse) -> Vec<String> {
 }
 
 /// Renders the date of the result in the words of the receipt (`libs/templates/templates/receipt.html`).
-fn due(l: Language, deadline: &v1::Deadline, estimated: bool) -> Markup {
+fn due(l: Language, deadline: &v1::Deadline, estimated: bool) -> Html {
     html! {
         p #due {
             @if deadline.passed { (l.t("Результат ожидался до ", "The result was due by ")) } @else { (l.t("Результат будет готов до ", "The result will be ready by ")) }
@@ -148,7 +148,7 @@ fn due(l: Language, deadline: &v1::Deadline, estimated: bool) -> Markup {
 }
 
 /// Renders the history, the newest entry first.
-fn history(l: Language, progress: &v1::GetProgressResponse) -> Markup {
+fn history(l: Language, progress: &v1::GetProgressResponse) -> Html {
     let entries = &progress.history;
     html! {
         @if !entries.is_empty() {
@@ -181,7 +181,7 @@ mod tests {
             term_unverified: true,
             ..Default::default()
         };
-        page(Language::Russian, &ReceiptForm::default(), &progress, "").0
+        page(Language::Russian, &ReceiptForm::default(), &progress, "").into_string()
     }
 
     #[test]

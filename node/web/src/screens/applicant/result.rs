@@ -5,7 +5,7 @@ use crate::prelude::*;
 use http::{StatusCode, header};
 
 /// Renders the form that asks for a code.
-pub fn offer(l: Language, asked: &ReceiptForm) -> Markup {
+pub fn offer(l: Language, asked: &ReceiptForm) -> Html {
     html! {
         form #download.panel method="post" action="/status/code" {
             h2 { (l.t("Результат в электронной форме", "The result as a file")) }

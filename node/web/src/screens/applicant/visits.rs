@@ -8,7 +8,7 @@ use crate::{
 use okno_client::v1::{BookingHindrance, CaseState};
 
 /// Renders the applicant's booked visits, or a button to book one.
-pub fn booked(l: Language, asked: &ReceiptForm, progress: &v1::GetProgressResponse) -> Markup {
+pub fn booked(l: Language, asked: &ReceiptForm, progress: &v1::GetProgressResponse) -> Html {
     let over = [CaseState::Draft, CaseState::Issued, CaseState::Withdrawn, CaseState::Archived];
     html! {
         @for visit in &progress.visits {
@@ -65,7 +65,7 @@ pub fn hindrance_text(l: Language, hindrance: BookingHindrance) -> Option<&'stat
 }
 
 /// Books a visit without a page of its own, as a cluster below feature level 9 does.
-pub async fn book(visit: Visit, Form(form): Form<ReceiptForm>) -> PageResult<Markup> {
+pub async fn book(visit: Visit, Form(form): Form<ReceiptForm>) -> PageResult<Html> {
     let request = v1::BookVisitRequest {
         meta: forms::meta(&form.request, 0),
         receipt: form.receipt(),
@@ -80,7 +80,7 @@ pub async fn book(visit: Visit, Form(form): Form<ReceiptForm>) -> PageResult<Mar
     progress::show(&visit, &form, done).await
 }
 
-pub async fn cancel(visit: Visit, Form(form): Form<ReceiptForm>) -> PageResult<Markup> {
+pub async fn cancel(visit: Visit, Form(form): Form<ReceiptForm>) -> PageResult<Html> {
     let request = v1::CancelVisitRequest {
         meta: forms::meta(&form.request, 0),
         receipt: form.receipt(),

@@ -33,7 +33,7 @@ fn headings(l: Language) -> impl Iterator<Item = &'static str> {
     .split(';')
 }
 
-pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let found = match query.get("principal").trim() {
         "" => empty_message(l.t(
@@ -51,7 +51,7 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageR
     Ok(frame(&signed, "/audit/affected", content))
 }
 
-async fn found(signed: &SignedIn, query: &Posted, offset: i32) -> PageResult<Markup> {
+async fn found(signed: &SignedIn, query: &Posted, offset: i32) -> PageResult<Html> {
     let l = signed.l;
     let found = signed.call(request(l, query, offset)?).await?;
     let (principal, from, to) = (query.text("principal"), query.text("from"), query.text("to"));

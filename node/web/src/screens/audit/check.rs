@@ -3,7 +3,7 @@
 use super::{enter, frame};
 use crate::prelude::*;
 
-pub(super) async fn show(signed: SignedIn) -> PageResult<Markup> {
+pub(super) async fn show(signed: SignedIn) -> PageResult<Html> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let found = signed.call(v1::CheckAuditTrailRequest { verify: false }).await?;
     let sound = found.logs.iter().all(|log| log.problems.is_empty());

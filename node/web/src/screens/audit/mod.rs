@@ -49,7 +49,7 @@ async fn enter(signed: &SignedIn) -> PageResult<i32> {
 }
 
 /// Renders the page of the tab at `path`.
-fn frame(signed: &SignedIn, path: &str, content: Markup) -> Markup {
+fn frame(signed: &SignedIn, path: &str, content: Html) -> Html {
     let l = signed.l;
     let title =
         TABS.iter().find(|tab| tab.0 == path).map_or("", |(_, russian, english)| l.t(russian, english));
@@ -91,16 +91,16 @@ fn whole_number(l: Language, form: &Posted, name: &str, default: u32) -> PageRes
 }
 
 /// Renders the text field `name` with the value that `form` has for it.
-fn input(form: &Posted, name: &str, label: &str, hint: &str) -> Markup {
+fn input(form: &Posted, name: &str, label: &str, hint: &str) -> Html {
     field(Field { name, label, hint, value: form.get(name), ..Field::default() })
 }
 
-fn principal_field(l: Language, form: &Posted) -> Markup {
+fn principal_field(l: Language, form: &Posted) -> Html {
     let hint = l.t("Фамилия, имя для входа или portal/region", "A last name, a login or portal/region");
     input(form, "principal", l.t("Сотрудник или система", "Employee or system"), hint)
 }
 
-fn period_fields(l: Language, form: &Posted) -> Markup {
+fn period_fields(l: Language, form: &Posted) -> Html {
     html! {
         (input(form, "from", l.t("С даты", "From"), l.t("ДД.ММ.ГГГГ", "DD.MM.YYYY")))
         (input(form, "to", l.t("По дату", "To"), l.t("включительно", "inclusive")))
@@ -108,7 +108,7 @@ fn period_fields(l: Language, form: &Posted) -> Markup {
 }
 
 /// Renders a result, or the refusal of what was typed. The form stays on the page in both cases.
-fn result_or_refusal(l: Language, result: PageResult<Markup>) -> PageResult<Markup> {
+fn result_or_refusal(l: Language, result: PageResult<Html>) -> PageResult<Html> {
     match result.map_err(PageError::placed) {
         Err(error) if !error.fields.is_empty() => {
             Ok(html! { @for text in error.fields.values() { (note(l, false, text)) } })
@@ -117,7 +117,7 @@ fn result_or_refusal(l: Language, result: PageResult<Markup>) -> PageResult<Mark
     }
 }
 
-fn warnings(l: Language, warnings: &[String]) -> Markup {
+fn warnings(l: Language, warnings: &[String]) -> Html {
     html! { @for text in warnings { (note(l, false, text)) } }
 }
 
@@ -144,7 +144,7 @@ fn caller(l: Language, principal: &str, name: &str) -> String {
 }
 
 /// Renders a link to everything that a caller did.
-fn caller_link(l: Language, principal: &str, name: &str) -> Markup {
+fn caller_link(l: Language, principal: &str, name: &str) -> Html {
     html! { a href=(url_with("/audit", &[("principal", principal)])) { (caller(l, principal, name)) } }
 }
 
@@ -159,7 +159,7 @@ fn case_label(l: Language, case: &v1::AuditCase) -> String {
 }
 
 /// Renders links to everyone who read each of the first `shown` cases.
-fn case_links(l: Language, cases: &[v1::AuditCase], shown: usize) -> Markup {
+fn case_links(l: Language, cases: &[v1::AuditCase], shown: usize) -> Html {
     html! {
         @for case in cases.iter().take(shown) {
             div { a href=(url_with("/audit", &[("case", &case.case_id)])) { (case_label(l, case)) } }

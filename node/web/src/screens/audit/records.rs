@@ -46,14 +46,14 @@ fn moment(record: &v1::AuditRecord, offset: i32) -> String {
         .unwrap_or_default()
 }
 
-pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     if query.has("person") {
         return Err(PageError::not_found(signed.l));
     }
     search(signed, query).await
 }
 
-pub(super) async fn search(signed: SignedIn, form: Posted) -> PageResult<Markup> {
+pub(super) async fn search(signed: SignedIn, form: Posted) -> PageResult<Html> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let found = result_or_refusal(l, found(&signed, &form, offset).await)?;
     let actions = ACTIONS.iter().map(|(value, russian, english)| (*value, l.t(russian, english)));
@@ -72,7 +72,7 @@ pub(super) async fn search(signed: SignedIn, form: Posted) -> PageResult<Markup>
     Ok(frame(&signed, "/audit", content))
 }
 
-async fn found(signed: &SignedIn, form: &Posted, offset: i32) -> PageResult<Markup> {
+async fn found(signed: &SignedIn, form: &Posted, offset: i32) -> PageResult<Html> {
     let l = signed.l;
     let found = signed.call(request(l, form, offset)?).await?;
     let same = html! { @for name in FIELDS { input type="hidden" name=(name) value=(form.text(name)); } };

@@ -47,7 +47,7 @@ async fn table(
     query: &Posted,
     unused_days: u32,
     offset: i32,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let (l, days) = (signed.l, unused_days.to_string());
     let found = signed
         .call(v1::ListRightsRequest {
@@ -77,12 +77,12 @@ async fn table(
     })
 }
 
-pub(super) async fn all(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub(super) async fn all(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let offset = enter(&signed).await?;
     Ok(frame(&signed, "/audit/rights", table(&signed, "/audit/rights", &query, 0, offset).await?))
 }
 
-pub(super) async fn unused(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub(super) async fn unused(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let found = match whole_number(l, &query, "days", UNUSED_DAYS) {
         Ok(days) => table(&signed, "/audit/unused", &query, days.max(1), offset).await,

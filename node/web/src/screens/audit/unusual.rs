@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{prelude::*, screens::registers::next_page_link};
 
-pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let found = result_or_refusal(l, found(&signed, &query, offset).await)?;
     let content = html! {
@@ -21,7 +21,7 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageR
     Ok(frame(&signed, "/audit/unusual", content))
 }
 
-async fn found(signed: &SignedIn, query: &Posted, offset: i32) -> PageResult<Markup> {
+async fn found(signed: &SignedIn, query: &Posted, offset: i32) -> PageResult<Html> {
     let l = signed.l;
     let cases_without_ticket = whole_number(l, query, "cases", 0)?;
     let found = signed

@@ -80,7 +80,7 @@ async fn show(
     editor: SignedIn,
     Path(code): Path<String>,
     Query(query): Query<ShowQuery>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let mut view = load(&editor, code, query.version).await?;
     view.saved = query.saved;
     view.changed = !query.file.is_empty() || query.version.is_some_and(|version| version != view.seen);

@@ -125,7 +125,7 @@ impl PlaceFields {
     }
 }
 
-fn source_list(l: Language, sources: &[v1::BlankSource], chosen: &str, label: &str, focus: bool) -> Markup {
+fn source_list(l: Language, sources: &[v1::BlankSource], chosen: &str, label: &str, focus: bool) -> Html {
     let options = |source: &v1::BlankSource| {
         let ticks = source.choices.iter().take(TICKS_MAX).map(|choice| {
             (format!("{}={}", source.key, choice.value), format!("☒ {} = {}", source.label, choice.label))
@@ -158,7 +158,7 @@ pub fn fields(
     place: Option<&v1::BlankPlace>,
     page: u32,
     focus: bool,
-) -> Markup {
+) -> Html {
     let new = v1::BlankPlace { page, ..Default::default() };
     let own = place.unwrap_or(&new);
     let (key, rows) =

@@ -31,7 +31,7 @@ pub struct View {
 }
 
 impl View {
-    pub fn render(&self, signed: &SignedIn) -> Markup {
+    pub fn render(&self, signed: &SignedIn) -> Html {
         let l = signed.l;
         let title = l.t("Бланк ведомства", "Official blank");
         let content = html! {
@@ -58,7 +58,7 @@ impl View {
         self.versions.last().is_some_and(|last| !last.reset)
     }
 
-    fn preview(&self, l: Language) -> Markup {
+    fn preview(&self, l: Language) -> Html {
         html! {
             section #blank-preview.panel {
                 h2 { (l.t("Пример с вымышленными данными", "An example with made-up data")) }
@@ -70,7 +70,7 @@ impl View {
         }
     }
 
-    fn editor(&self, l: Language, blank: &v1::Blank) -> Markup {
+    fn editor(&self, l: Language, blank: &v1::Blank) -> Html {
         let shown = self.page.min(blank.pages.len() as u32).max(1);
         let current = self.current.and_then(|index| Some((index, blank.places.get(index)?)));
         html! {
@@ -116,7 +116,7 @@ impl View {
         }
     }
 
-    fn places(&self, l: Language, blank: &v1::Blank) -> Markup {
+    fn places(&self, l: Language, blank: &v1::Blank) -> Html {
         html! {
             table #places {
                 (columns(l, &[
@@ -135,7 +135,7 @@ impl View {
         }
     }
 
-    fn upload(&self, l: Language) -> Markup {
+    fn upload(&self, l: Language) -> Html {
         let action = path(&self.code).trim_end_matches("/blank").replacen("/services/", "/files/blanks/", 1);
         html! {
             form #blank-upload.panel method="post" action=(action) enctype="multipart/form-data" {
@@ -152,7 +152,7 @@ impl View {
         }
     }
 
-    fn history(&self, l: Language) -> Markup {
+    fn history(&self, l: Language) -> Html {
         let own = path(&self.code);
         html! {
             section #blank-versions.panel {
@@ -178,7 +178,7 @@ impl View {
 }
 
 /// Renders a page with its places. One unit of the picture is a millimetre.
-fn picture(l: Language, blank: &v1::Blank, page: u32, current: Option<usize>) -> Markup {
+fn picture(l: Language, blank: &v1::Blank, page: u32, current: Option<usize>) -> Html {
     let size = blank.pages.get(page as usize - 1).copied().unwrap_or_default();
     let file = blank.file.as_ref().map_or("", |file| &file.id);
     let open = current.map(|index| blank.places[index].clone()).unwrap_or_default();

@@ -150,7 +150,7 @@ async fn probe(device: &Device, code: &str) -> Option<v1::GetWaitsResponse> {
 }
 
 /// Renders the next waiting tickets with their expected waits. `called` may be newer than `waits`.
-fn waiting(l: Language, waits: &v1::GetWaitsResponse, called: &[&BoardEntry]) -> Markup {
+fn waiting(l: Language, waits: &v1::GetWaitsResponse, called: &[&BoardEntry]) -> Html {
     let is_called = |number: &str| {
         called.iter().any(|entry| entry.ticket.as_ref().is_some_and(|one| one.number == number))
     };
@@ -173,7 +173,7 @@ fn waiting(l: Language, waits: &v1::GetWaitsResponse, called: &[&BoardEntry]) ->
 }
 
 /// Renders the board's rows: called tickets first, newest on top, followed by the tickets being served.
-fn rows(l: Language, entries: &[&BoardEntry], now_ms: i64) -> Markup {
+fn rows(l: Language, entries: &[&BoardEntry], now_ms: i64) -> Html {
     if entries.is_empty() {
         return html! { p.idle { (l.t("Когда вас вызовут, здесь появятся номер талона и окно", "When you are called, your number and window will appear here")) } };
     }

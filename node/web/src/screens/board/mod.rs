@@ -83,7 +83,7 @@ async fn show(device: Device, Query(config): Query<BoardConfig>) -> PageResult {
     Ok(response)
 }
 
-async fn setup(device: Device) -> PageResult<Markup> {
+async fn setup(device: Device) -> PageResult<Html> {
     let l = device.l;
     let saved: BoardConfig = serde_urlencoded::from_str(&device.visit.setup).unwrap_or_default();
     let offices = every!(device.call, ListOfficesRequest {}, offices);

@@ -26,7 +26,7 @@ pub async fn show(Guest(visit): Guest, Query(query): Query<Choices>) -> PageResu
 }
 
 /// `POST /status/times`: the times for a visit about a case.
-pub async fn for_case(Guest(visit): Guest, Form(choices): Form<Choices>) -> PageResult<Markup> {
+pub async fn for_case(Guest(visit): Guest, Form(choices): Form<Choices>) -> PageResult<Html> {
     times(&visit, &choices, "").await
 }
 
@@ -34,11 +34,11 @@ pub async fn for_move(
     Guest(visit): Guest,
     Path(link): Path<String>,
     Query(query): Query<Choices>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     times(&visit, &Choices { link, day: query.day, ..Choices::default() }, "").await
 }
 
-async fn offices(visit: &Visit, choices: &Choices) -> PageResult<Markup> {
+async fn offices(visit: &Visit, choices: &Choices) -> PageResult<Html> {
     let (l, service) = (visit.l, choices.service.as_str());
     let asked = v1::ListAppointmentOfficesRequest { service: service.to_owned(), find: choices.find.clone() };
     let found = visit.call(asked).await.map_err(explain)?;
@@ -104,7 +104,7 @@ pub(super) async fn free_times(
 }
 
 /// Renders the free days and one day's times. `warning` says why the visitor is back here, and may be empty.
-pub(super) async fn times(visit: &Visit, choices: &Choices, warning: &str) -> PageResult<Markup> {
+pub(super) async fn times(visit: &Visit, choices: &Choices, warning: &str) -> PageResult<Html> {
     Ok(times_page(visit.l, choices, &free_times(visit, choices).await?, warning))
 }
 
@@ -113,7 +113,7 @@ pub(super) fn times_page(
     choices: &Choices,
     free: &v1::ListAppointmentTimesResponse,
     warning: &str,
-) -> Markup {
+) -> Html {
     let office = free.office.clone().unwrap_or_default();
     let is_move = !choices.link.is_empty();
     let (days_method, days_action, action) = if is_move {
@@ -177,7 +177,7 @@ pub(super) fn times_page(
     frame(l, title, content)
 }
 
-fn phone_field(l: Language, choices: &Choices) -> Markup {
+fn phone_field(l: Language, choices: &Choices) -> Html {
     let optional = choices.is_for_case();
     field(Field {
         name: "phone",
@@ -224,7 +224,8 @@ mod tests {
             day: days[0].to_owned(),
             ..Default::default()
         };
-        times_page(Language::Russian, &Choices { link: link.to_owned(), ..Choices::default() }, &free, "").0
+        times_page(Language::Russian, &Choices { link: link.to_owned(), ..Choices::default() }, &free, "")
+            .into_string()
     }
 
     #[test]

@@ -13,7 +13,7 @@ pub async fn restart(Guest(visit): Guest) -> Redirect {
 }
 
 /// Shows the chosen visit, and sends the code if the region confirms numbers.
-pub async fn check(Guest(visit): Guest, Form(mut choices): Form<Choices>) -> PageResult<Markup> {
+pub async fn check(Guest(visit): Guest, Form(mut choices): Form<Choices>) -> PageResult<Html> {
     let l = visit.l;
     let free = free_times(&visit, &choices).await?;
     if !free.slots.iter().any(|slot| slot.seconds == choices.slot) {
@@ -73,7 +73,7 @@ pub async fn book(Guest(visit): Guest, Form(choices): Form<Choices>) -> PageResu
     Ok(page(l, &choices, &free_times(&visit, &choices).await?, wrong).into_response())
 }
 
-fn page(l: Language, choices: &Choices, free: &v1::ListAppointmentTimesResponse, wrong: &str) -> Markup {
+fn page(l: Language, choices: &Choices, free: &v1::ListAppointmentTimesResponse, wrong: &str) -> Html {
     let office = free.office.clone().unwrap_or_default();
     let has_code = !choices.phone.is_empty();
     let fields = html! {

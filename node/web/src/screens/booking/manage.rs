@@ -16,7 +16,7 @@ pub async fn show(
     Guest(visit): Guest,
     Path(secret): Path<String>,
     Query(query): Query<Choices>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let l = visit.l;
     let found = visit.call(v1::GetAppointmentRequest { link: secret.clone() }).await.map_err(explain)?;
     let (booking, office) =
@@ -96,7 +96,7 @@ pub async fn show(
     Ok(frame(l, title, content))
 }
 
-fn advice(l: Language, found: &v1::GetAppointmentResponse) -> Markup {
+fn advice(l: Language, found: &v1::GetAppointmentResponse) -> Html {
     let early = found.early_minutes;
     html! {
         p {

@@ -90,7 +90,7 @@ impl Choices {
     }
 
     /// Renders the hidden fields that say what the visit is for.
-    fn subject_fields(&self) -> Markup {
+    fn subject_fields(&self) -> Html {
         let fields = [
             ("service", &self.service),
             ("office", &self.office),
@@ -114,7 +114,7 @@ pub fn address(l: Language, link: &str, below: &str, params: &[(&str, &str)]) ->
 }
 
 /// Renders a page with the status page's layout, so that the script can go from one to the other.
-fn frame(l: Language, title: &str, content: Markup) -> Markup {
+fn frame(l: Language, title: &str, content: Html) -> Html {
     site::page(l, title, "applicant", content)
 }
 

@@ -49,7 +49,7 @@ pub(super) fn needs_reason(case: &v1::Case) -> bool {
 }
 
 /// Renders the answers on the case's page. If they cannot be read, the section says why, and the page stays.
-pub async fn section(signed: &SignedIn, case: &v1::Case, service: &v1::Service) -> Markup {
+pub async fn section(signed: &SignedIn, case: &v1::Case, service: &v1::Service) -> Html {
     let l = signed.l;
     if !(case.has_answers || service.has_form && edition_of(case).is_some()) {
         return html! {};
@@ -101,7 +101,7 @@ impl Correction {
     }
 
     /// Renders the page. `filled_for` is the edition for which the answers were typed.
-    fn page(&self, signed: &SignedIn, answers: &Answers, problems: &[Problem], filled_for: u32) -> Markup {
+    fn page(&self, signed: &SignedIn, answers: &Answers, problems: &[Problem], filled_for: u32) -> Html {
         let (l, id) = (signed.l, &self.case.case_id);
         let title = l.t("Исправить заявление", "Correct the application");
         let content = html! {
@@ -132,7 +132,7 @@ impl Correction {
     }
 }
 
-async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
     let correction = Correction::load(&signed, &id).await?;
     let case = &correction.case;
     Ok(match case.has_answers {

@@ -53,7 +53,7 @@ async fn show(
     signed: SignedIn,
     Path(id): Path<String>,
     Query(Adding { add }): Query<Adding>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let l = signed.l;
     let mut case = case(&signed, &id).await?;
     let (known, seen) = (case.applicants.len(), digest(&case.applicants));
@@ -116,7 +116,7 @@ async fn show(
     Ok(page::full(&signed, title, content))
 }
 
-fn role(l: Language, party: &v1::Applicant, path: &str, catalogue: &Catalogue) -> Markup {
+fn role(l: Language, party: &v1::Applicant, path: &str, catalogue: &Catalogue) -> Html {
     let roles =
         catalogue.service.roles.iter().map(|role| (role.code.as_str(), catalogue.text(role.name.as_ref())));
     html! {
@@ -150,7 +150,7 @@ fn apply(party: &mut v1::Applicant, path: &str, form: &BTreeMap<String, String>)
 
 /// Renders the input for one applicant field. If `focus` is set, it receives the initial focus. `recent`
 /// offers the kinds of document that need feature level 9.
-fn input(l: Language, one: &Own, focus: bool, recent: bool) -> Markup {
+fn input(l: Language, one: &Own, focus: bool, recent: bool) -> Html {
     let label = l.t(one.spec.label.0, one.spec.label.1);
     if let Format::Choice(all) = one.spec.format {
         let options: Vec<_> = all

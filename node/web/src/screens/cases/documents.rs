@@ -22,7 +22,7 @@ pub fn missing(l: Language, case: &v1::Case) -> Vec<&str> {
 }
 
 /// Renders the remark that an imported case came without its list of documents.
-pub fn unknown_note(l: Language) -> Markup {
+pub fn unknown_note(l: Language) -> Html {
     html! { p { (l.t(
         "Дело перенесено из прежней системы без описи документов. Сверьтесь с прежней распиской.",
         "The case was imported from the old system, and its list of documents is unknown. Check the earlier receipt.",
@@ -83,7 +83,7 @@ pub fn section(
     scanned: Option<&[v1::Scan]>,
     catalogue: &Catalogue,
     offset: i32,
-) -> Markup {
+) -> Html {
     let (l, draft) = (signed.l, scanned.is_some() && case.state() == CaseState::Draft);
     let open = scanned.is_some() && accepts_documents(case.state());
     html! {
@@ -122,7 +122,7 @@ pub fn section(
     }
 }
 
-fn add_form(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Markup {
+fn add_form(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Html {
     let l = signed.l;
     let ways = WAYS.iter().filter(|way| signed.has_editions() || way.2 == DocumentHandling::Unspecified);
     let missing = missing(l, case);

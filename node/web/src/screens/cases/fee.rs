@@ -14,7 +14,7 @@ pub fn routes() -> Pages {
         .route("/cases/{id}/fee/dispute", CLERKS, post(settle_dispute))
 }
 
-pub fn status(l: Language, fee: &v1::CaseFee, unpaid_kopecks: u64) -> Markup {
+pub fn status(l: Language, fee: &v1::CaseFee, unpaid_kopecks: u64) -> Html {
     match fee.status() {
         FeeStatus::Due if (1..fee.kopecks).contains(&unpaid_kopecks) => {
             html! { (Tag::Late.of(l.t("оплачена не полностью", "paid in part"))) }
@@ -39,8 +39,8 @@ fn payment_form(
     signed: &SignedIn,
     case: &v1::Case,
     (n, payment): (usize, &v1::CasePayment),
-    terms: &Markup,
-) -> Markup {
+    terms: &Html,
+) -> Html {
     let (l, is_new) = (signed.l, payment.reference.is_empty());
     let is_further = is_new && n > 0;
     let sum = |kopecks| if kopecks > 0 { labels::typed_sum(kopecks) } else { String::new() };
@@ -84,7 +84,7 @@ fn payment_form(
 }
 
 /// Renders a payment that other cases hold, with the ways to end the dispute.
-fn dispute(signed: &SignedIn, case: &v1::Case, dispute: &v1::PaymentDispute) -> Markup {
+fn dispute(signed: &SignedIn, case: &v1::Case, dispute: &v1::PaymentDispute) -> Html {
     let (l, action) = (signed.l, format!("/cases/{}/fee/dispute", case.case_id));
     let reference = html! { input type="hidden" name="reference" value=(dispute.reference); };
     html! {
@@ -102,7 +102,7 @@ fn dispute(signed: &SignedIn, case: &v1::Case, dispute: &v1::PaymentDispute) -> 
     }
 }
 
-pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Markup {
+pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Html {
     // A payment may be older than the edition that made the service free.
     let free = v1::CaseFee { status: FeeStatus::Exempt.into(), ..Default::default() };
     let has_payments = case.ledger.as_ref().is_some_and(|ledger| !ledger.payments.is_empty());
@@ -313,7 +313,7 @@ async fn settle_dispute(signed: SignedIn, Path(id): Path<String>, Form(form): Fo
 }
 
 /// Renders the office's cases with a disputed payment, oldest first.
-pub async fn work_list(signed: &SignedIn) -> PageResult<Markup> {
+pub async fn work_list(signed: &SignedIn) -> PageResult<Html> {
     if !signed.has_level(CLAIMS_LEVEL) || signed.visit.is_offline() {
         return Ok(html! {});
     }

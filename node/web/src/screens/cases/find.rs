@@ -241,7 +241,7 @@ async fn find_exactly(signed: &SignedIn, area: Area, typed: &str) -> PageResult<
 impl SearchResults {
     /// Renders the notes that accompany the results, such as "nothing found", an offline notice or search
     /// errors.
-    pub fn remarks(&self, l: Language) -> Markup {
+    pub fn remarks(&self, l: Language) -> Html {
         let wrong_digit = |(kind, error): &&(SearchKind, PageError)| {
             *kind == SearchKind::Number && error.is(reason::FIELD_INVALID)
         };
@@ -280,7 +280,7 @@ impl SearchResults {
 
 /// Renders the message for a list that the cluster failed to return. During an upgrade, some nodes may not
 /// support the query yet.
-pub fn list_unavailable(l: Language, error: &PageError) -> Markup {
+pub fn list_unavailable(l: Language, error: &PageError) -> Html {
     let upgrading = error.is(reason::FIELD_INVALID) || error.is(reason::FEATURE_LEVEL_LOW);
     empty_message(if upgrading {
         l.t(
@@ -302,7 +302,7 @@ pub const fn search_label(l: Language) -> &'static str {
 /// Renders the search box. Pressing Enter also sends `open`, which makes a full case number open that case
 /// directly. Results fetched while typing never navigate. The text is posted, so that it stays out of URLs; the
 /// handlers also read it from the query of an old bookmark.
-pub fn search_box(l: Language, action: &str, typed: &str) -> Markup {
+pub fn search_box(l: Language, action: &str, typed: &str) -> Html {
     html! {
         form.find role="search" method="post" action=(action) data-personal {
             input type="hidden" name="open" value="1";

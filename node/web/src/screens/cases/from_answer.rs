@@ -125,7 +125,7 @@ impl Offer {
     }
 }
 
-async fn show(signed: SignedIn, Path((id, number)): Path<(String, u32)>) -> PageResult<Markup> {
+async fn show(signed: SignedIn, Path((id, number)): Path<(String, u32)>) -> PageResult<Html> {
     let l = signed.l;
     let Offer { mut case, title, party, details, typed } = match Offer::load(&signed, &id, number).await {
         Err(error) if error.is(OTHER_PERSON) => {

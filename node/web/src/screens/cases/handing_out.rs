@@ -73,18 +73,18 @@ async fn show(
 }
 
 /// Renders the search results while the user types, or all ready cases if the box is empty.
-async fn found(signed: SignedIn, Form(ask): Form<ListQuery>) -> PageResult<Markup> {
+async fn found(signed: SignedIn, Form(ask): Form<ListQuery>) -> PageResult<Html> {
     match ask.find.trim() {
         "" => ready(&signed, "").await,
         typed => results(&signed, &find(&signed, typed).await?).await,
     }
 }
 
-async fn results(signed: &SignedIn, found: &SearchResults) -> PageResult<Markup> {
+async fn results(signed: &SignedIn, found: &SearchResults) -> PageResult<Html> {
     Ok(html! { (table(signed, &found.cases).await?) (found.remarks(signed.l)) })
 }
 
-async fn ready(signed: &SignedIn, token: &str) -> PageResult<Markup> {
+async fn ready(signed: &SignedIn, token: &str) -> PageResult<Html> {
     let l = signed.l;
     let office = signed.office()?.code.clone();
     let filter = OfficeFilter { office, state: CaseState::ReadyForIssue.into() };
@@ -103,7 +103,7 @@ async fn ready(signed: &SignedIn, token: &str) -> PageResult<Markup> {
     })
 }
 
-async fn table(signed: &SignedIn, cases: &[CaseSummary]) -> PageResult<Markup> {
+async fn table(signed: &SignedIn, cases: &[CaseSummary]) -> PageResult<Html> {
     let l = signed.l;
     if cases.is_empty() {
         return Ok(html! {});
@@ -165,7 +165,7 @@ pub fn outcome(l: Language, case: &v1::Case) -> &'static str {
 }
 
 /// Renders what the applicant gets, and where it lies.
-fn package(l: Language, case: &v1::Case, catalogue: &Catalogue, place: &str) -> Markup {
+fn package(l: Language, case: &v1::Case, catalogue: &Catalogue, place: &str) -> Html {
     let id = &case.case_id;
     let copy = url_with(&format!("/cases/{id}/copy"), &[("back", &format!("/handing-out/{id}"))]);
     let shelf = made_ready(case).map_or("", |step| step.note.as_str());
@@ -320,7 +320,7 @@ fn digest(case: &v1::Case) -> String {
 }
 
 /// Renders a box for each original that lies with this case, or with a case of its batch that is ready too.
-fn originals(signed: &SignedIn, case: &v1::Case, batch: &[CaseSummary]) -> Markup {
+fn originals(signed: &SignedIn, case: &v1::Case, batch: &[CaseSummary]) -> Html {
     let is_here = |one: &&v1::Paper| {
         one.holder() == v1::PaperHolder::Centre
             || batch.iter().any(|other| other.case_id == one.held_by && is_ready(other.state()))
@@ -355,7 +355,7 @@ fn originals(signed: &SignedIn, case: &v1::Case, batch: &[CaseSummary]) -> Marku
 }
 
 /// Renders the choice among the copies of several parties.
-fn copies(l: Language, case: &v1::Case) -> Markup {
+fn copies(l: Language, case: &v1::Case) -> Html {
     let (owed, served): (Vec<_>, Vec<_>) =
         case.parties.iter().partition(|party| party.received_by.is_empty());
     let ids: Vec<_> = owed.iter().map(|party| party.party_id.to_string()).collect();

@@ -97,7 +97,7 @@ pub fn section(
     people: &BTreeMap<String, String>,
     offset: i32,
     partial: bool,
-) -> Markup {
+) -> Html {
     // Hide internal events, which mean nothing to an officer. A refused application is already displayed
     // through its step.
     let internal = [
@@ -140,7 +140,7 @@ fn describe(
     events: &[&v1::JournalEvent],
     catalogue: &Catalogue,
     people: &BTreeMap<String, String>,
-) -> Markup {
+) -> Html {
     let event = events[0];
     let detail = |name: &str| event.details.get(name).map_or("", String::as_str);
     match event.kind.as_str() {
@@ -222,7 +222,7 @@ fn remark(l: Language, step: &str, note: &str, catalogue: &Catalogue) -> String 
 }
 
 /// Renders who performed an action and at which window. It is empty for the cluster's own actions.
-fn who(l: Language, actor: Option<&v1::Actor>, people: &BTreeMap<String, String>) -> Markup {
+fn who(l: Language, actor: Option<&v1::Actor>, people: &BTreeMap<String, String>) -> Html {
     html! {
         @if let Some(actor) = actor.filter(|actor| actor.kind != "node") {
             (people.get(&actor.id).unwrap_or(&actor.id))

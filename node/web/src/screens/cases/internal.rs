@@ -37,7 +37,7 @@ pub fn recipient<'a>(
 }
 
 /// Renders the last day for the answer to an open request, marked if it has passed.
-pub fn due(l: Language, one: &v1::InteragencyRequest, offset: i32) -> Markup {
+pub fn due(l: Language, one: &v1::InteragencyRequest, offset: i32) -> Html {
     html! {
         @if !one.due.is_empty() {
             span.date { (l.t("до ", "by ")) (time::day(&one.due)) }
@@ -46,7 +46,7 @@ pub fn due(l: Language, one: &v1::InteragencyRequest, offset: i32) -> Markup {
     }
 }
 
-pub async fn fields(signed: &SignedIn, office: &str) -> PageResult<Markup> {
+pub async fn fields(signed: &SignedIn, office: &str) -> PageResult<Html> {
     let (l, people) =
         (signed.l, every!(signed.call, ListPeopleRequest { office: office.to_owned() }, people));
     let mut officers: Vec<_> = people
@@ -118,7 +118,7 @@ async fn send(signed: SignedIn, Path(id): Path<String>, Form(asked): Form<Asked>
     Ok(Redirect::to(&format!("/cases/{id}#requests")).into_response())
 }
 
-async fn list(signed: SignedIn) -> PageResult<Markup> {
+async fn list(signed: SignedIn) -> PageResult<Html> {
     let (l, office) = (signed.l, signed.office()?);
     let request = v1::ListInternalRequestsRequest { read: None, office: office.code.clone() };
     let (found, services) = tokio::try_join!(signed.call(request), names::service_titles(&signed.visit))?;

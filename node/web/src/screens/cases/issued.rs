@@ -37,11 +37,7 @@ async fn others(signed: &SignedIn, case: &v1::Case) -> PageResult<Vec<v1::CaseSu
         .collect())
 }
 
-async fn show(
-    signed: SignedIn,
-    Path(id): Path<String>,
-    Query(query): Query<PrintQuery>,
-) -> PageResult<Markup> {
+async fn show(signed: SignedIn, Path(id): Path<String>, Query(query): Query<PrintQuery>) -> PageResult<Html> {
     let l = signed.l;
     let (case, titles) = tokio::try_join!(case(&signed, &id), Titles::load(&signed))?;
     let sheet = prints::stored_sheet(&signed, &id, "issue", !query.print.is_empty());

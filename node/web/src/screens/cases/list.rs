@@ -56,14 +56,14 @@ async fn show(signed: SignedIn, Query(filter): Query<Filter>, Form(query): Form<
 }
 
 /// Renders the search results while the user types, or the default list if the box is empty.
-async fn found(signed: SignedIn, Form(query): Form<ListQuery>) -> PageResult<Markup> {
+async fn found(signed: SignedIn, Form(query): Form<ListQuery>) -> PageResult<Html> {
     match query.find.trim() {
         "" => work::filtered(&signed, Filter::default(), "").await,
         typed => results(&signed, &find(&signed, typed).await?).await,
     }
 }
 
-async fn results(signed: &SignedIn, found: &SearchResults) -> PageResult<Markup> {
+async fn results(signed: &SignedIn, found: &SearchResults) -> PageResult<Html> {
     let (l, visit) = (signed.l, &signed.visit);
     let office = signed.office().map_or("", |office| office.code.as_str());
     let (services, people) = tokio::try_join!(names::service_titles(visit), names::people(visit, office))?;
@@ -95,7 +95,7 @@ pub async fn list_page(
 }
 
 /// Renders links to the first and next pages. The page token is appended to `address`.
-pub fn pages(l: Language, address: &str, token: &str, next: &str) -> Markup {
+pub fn pages(l: Language, address: &str, token: &str, next: &str) -> Html {
     html! {
         @if !token.is_empty() || !next.is_empty() {
             nav.pages aria-label=(l.t("Страницы", "Pages")) {
@@ -107,7 +107,7 @@ pub fn pages(l: Language, address: &str, token: &str, next: &str) -> Markup {
 }
 
 /// Renders a case's due date, with an urgency badge if the deadline is currently running.
-pub fn due(l: Language, state: CaseState, deadline: Option<&v1::Deadline>, today: &str) -> Markup {
+pub fn due(l: Language, state: CaseState, deadline: Option<&v1::Deadline>, today: &str) -> Html {
     use CaseState::{Accepted, AtAuthority, Interagency, Refused, ResultReceived};
     let runs = matches!(state, Accepted | Interagency | AtAuthority | ResultReceived | Refused);
     html! {

@@ -49,7 +49,7 @@ async fn name_outsiders(
     }
 }
 
-async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
     // The director reads every case and takes no step.
     let editable = !signed.is(Role::Director);
     let l = signed.l;
@@ -103,7 +103,7 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
 
 /// The parts of the page that depend on whether the user works on the case.
 struct Panels {
-    next: Markup,
+    next: Html,
     tabs: Vec<Tab>,
 }
 
@@ -233,14 +233,14 @@ async fn working_panels(
 }
 
 /// Renders the actions that start from a case without changing it.
-fn related_actions(l: Language, case: &v1::Case) -> Markup {
+fn related_actions(l: Language, case: &v1::Case) -> Html {
     html! {
         @if !case.number.is_empty() { a href=(format!("/complaints/new?case={}", case.number)) { (l.t("Принять жалобу по этому делу", "Take a complaint about this case")) } }
         (action_form("/reception/again", l.t("Оформить ещё услугу", "Add another service"), "", "plain", html! { input type="hidden" name="case" value=(case.case_id); }))
     }
 }
 
-fn receipts(l: Language, case: &v1::Case) -> Markup {
+fn receipts(l: Language, case: &v1::Case) -> Html {
     let id = &case.case_id;
     html! {
         nav.panel.links.unprinted aria-label=(l.t("Расписки и подписи", "Receipts and signatures")) {
@@ -252,7 +252,7 @@ fn receipts(l: Language, case: &v1::Case) -> Markup {
 }
 
 /// Renders the warnings at the top of the page, such as a block or expired periods.
-fn warnings(signed: &SignedIn, case: &v1::Case, offset: i32) -> Markup {
+fn warnings(signed: &SignedIn, case: &v1::Case, offset: i32) -> Html {
     let (l, mut owed) = (signed.l, case.obligations.clone().unwrap_or_default());
     owed.awaited_requests.retain(|code| owed.unsendable_requests.iter().all(|kind| kind.code != *code));
     let today = time::today(offset).to_string();
@@ -285,7 +285,7 @@ fn facts(
     catalogue: &Catalogue,
     people: &BTreeMap<String, String>,
     offset: i32,
-) -> Markup {
+) -> Html {
     let today = time::today(offset).to_string();
     let deadline = case.deadline.as_ref();
     let provisional = deadline.is_some_and(|deadline| !deadline.provisional.is_empty());
@@ -328,7 +328,7 @@ fn facts(
     }
 }
 
-fn take_over(signed: &SignedIn, case: &v1::Case) -> Markup {
+fn take_over(signed: &SignedIn, case: &v1::Case) -> Html {
     let l = signed.l;
     let over = matches!(case.state(), CaseState::Issued | CaseState::Withdrawn | CaseState::Archived);
     html! {
@@ -349,7 +349,7 @@ fn requests(
     catalogue: &Catalogue,
     people: &BTreeMap<String, String>,
     offset: i32,
-) -> Markup {
+) -> Html {
     let others: Vec<_> =
         case.interagency_requests.iter().filter(|one| !data_requests.has(one.number)).collect();
     html! {

@@ -37,7 +37,7 @@ pub fn is_result_away(owed: Option<&v1::Obligations>) -> bool {
 }
 
 /// Renders a suspension's ground and the holder of each paper. It names no person.
-pub fn whereabouts(l: Language, owed: Option<&v1::Obligations>) -> Markup {
+pub fn whereabouts(l: Language, owed: Option<&v1::Obligations>) -> Html {
     let Some(owed) = owed else { return html! {} };
     html! {
         @if owed.suspension_ground.is_some() { p { (l.t("Основание: ", "Ground: ")) (labels::text(l, owed.suspension_ground.as_ref())) } }
@@ -53,7 +53,7 @@ pub fn boxes<'a>(
     case: &v1::Case,
     papers: impl Iterator<Item = &'a v1::Paper>,
     is_ticked: impl Fn(&v1::Paper) -> bool,
-) -> Markup {
+) -> Html {
     html! {
         @for one in papers {
             @let row = case.documents.iter().find(|row| row.number == one.document && !row.reference.is_empty());
@@ -66,7 +66,7 @@ pub fn ticked<'a>(names: impl Iterator<Item = &'a String>) -> Vec<u32> {
     names.filter_map(|name| name.strip_prefix("paper.")?.parse().ok()).collect()
 }
 
-fn move_form(l: Language, case: &v1::Case, owed: &v1::Obligations, seen: u32) -> Markup {
+fn move_form(l: Language, case: &v1::Case, owed: &v1::Obligations, seen: u32) -> Html {
     use PaperHolder::{Authority, Centre, Kept, Lost, Recipient};
     let first = owed
         .papers
@@ -102,7 +102,7 @@ fn move_form(l: Language, case: &v1::Case, owed: &v1::Obligations, seen: u32) ->
 }
 
 /// Renders the panel of a case's page.
-pub fn section(signed: &SignedIn, case: &v1::Case) -> Markup {
+pub fn section(signed: &SignedIn, case: &v1::Case) -> Html {
     let (l, Some(owed), Some(ledger)) = (signed.l, &case.obligations, &case.ledger) else { return html! {} };
     let (path, may_change) = (
         format!("/cases/{}/papers", case.case_id),
@@ -153,7 +153,7 @@ pub fn section(signed: &SignedIn, case: &v1::Case) -> Markup {
 }
 
 /// Renders an office's cases whose papers must be sent or returned. `?papers=` pages through them.
-pub async fn work_list(signed: &SignedIn, to_send: bool, token: &str) -> PageResult<Markup> {
+pub async fn work_list(signed: &SignedIn, to_send: bool, token: &str) -> PageResult<Html> {
     if !signed.has_level(LEDGERS_LEVEL) || signed.visit.is_offline() {
         return Ok(html! {});
     }
@@ -208,7 +208,7 @@ async fn record(signed: SignedIn, Path(id): Path<String>, form: Posted) -> PageR
     Ok(Redirect::to(&format!("/cases/{id}/papers/act")))
 }
 
-async fn act(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+async fn act(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
     let (l, sheet) = (signed.l, prints::stored_sheet(&signed, &id, "papers", true).await?);
     let title = l.t("Акт передачи документов", "Act of the move");
     let content = html! {

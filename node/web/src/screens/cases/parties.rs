@@ -4,7 +4,7 @@ use super::{applicant, catalogue::Catalogue, documents::accepts_documents, recip
 use crate::{prelude::*, screens::reception::people::written_phone};
 use jiff::civil::Date;
 
-pub fn summary(l: Language, case: &v1::Case, catalogue: &Catalogue, today: Date, editable: bool) -> Markup {
+pub fn summary(l: Language, case: &v1::Case, catalogue: &Catalogue, today: Date, editable: bool) -> Html {
     html! {
         section #applicants.panel.unprinted {
             h2 { (if case.applicants.len() > 1 { l.t("Заявители", "Applicants") } else { l.t("Заявитель", "Applicant") }) }
@@ -25,7 +25,7 @@ pub fn summary(l: Language, case: &v1::Case, catalogue: &Catalogue, today: Date,
     }
 }
 
-pub fn details(l: Language, case: &v1::Case, catalogue: &Catalogue) -> Markup {
+pub fn details(l: Language, case: &v1::Case, catalogue: &Catalogue) -> Html {
     html! {
         section #parties.panel {
             h2 { (l.t("Сведения о заявителях", "Details of the applicants")) }
@@ -34,7 +34,7 @@ pub fn details(l: Language, case: &v1::Case, catalogue: &Catalogue) -> Markup {
     }
 }
 
-fn person(l: Language, applicant: &v1::Applicant, role: &str) -> Markup {
+fn person(l: Language, applicant: &v1::Applicant, role: &str) -> Html {
     let number = applicant::number(applicant);
     let (title, groups) = (applicant::title(l, applicant), applicant::groups(applicant, ""));
     let is_principal = |group: &applicant::Group| group.fields[0].name.starts_with(".principal.");

@@ -118,7 +118,7 @@ pub fn known(l: Language, party: &v1::Applicant, today: Date) -> Vec<Known> {
     all.filter(|one| !one.person.name.is_empty()).collect()
 }
 
-pub fn fields(l: Language, parties: &[v1::Applicant], today: Date) -> Markup {
+pub fn fields(l: Language, parties: &[v1::Applicant], today: Date) -> Html {
     let people: Vec<_> = parties.iter().flat_map(|party| known(l, party, today)).collect();
     let first = people.iter().position(|one| one.obstacle.is_none());
     let text = |name, label, hint| field(Field { name, label, hint, ..Field::default() });

@@ -26,7 +26,7 @@ fn boxes(
     case: &v1::Case,
     catalogue: &Catalogue,
     is_ticked: impl Fn(&v1::Document) -> bool,
-) -> Markup {
+) -> Html {
     let l = signed.l;
     let files = Vec::from_iter(
         case.documents.iter().filter(|one| one.kind == RESULT && (one.unnamed || !one.superseded)),
@@ -47,18 +47,18 @@ fn boxes(
 }
 
 /// Renders the boxes of a step's form. A file that was attached before a refusal may grant the service, so it is not ticked.
-pub fn step_boxes(signed: &SignedIn, step: &str, case: &v1::Case, catalogue: &Catalogue) -> Markup {
+pub fn step_boxes(signed: &SignedIn, step: &str, case: &v1::Case, catalogue: &Catalogue) -> Html {
     html! { @if ["receive-result", "receive-refusal"].contains(&step) { (boxes(signed, case, catalogue, |_| step == "receive-result")) } }
 }
 
 /// Renders the form that changes the files of the decision in force. It is open while one of them is withheld.
-pub fn form(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Markup {
+pub fn form(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Html {
     let (l, boxes) = (signed.l, boxes(signed, case, catalogue, |one| !one.unnamed));
     let is_decided = matches!(
         case.state(),
         CaseState::ResultReceived | CaseState::Refused | CaseState::ReadyForIssue | CaseState::Unclaimed
     );
-    html! { @if is_decided && !boxes.0.is_empty() {
+    html! { @if is_decided && !crate::ui::is_blank(&boxes) {
         details #result-files.unprinted open[case.documents.iter().any(|one| one.unnamed)] {
             summary { (l.t("Файлы решения", "The decision's files")) }
             form method="post" action={ "/cases/" (case.case_id) "/result-files" } {
@@ -106,7 +106,7 @@ async fn name(signed: SignedIn, Path(id): Path<String>, RawForm(body): RawForm) 
 }
 
 /// Renders a note on each required request that cannot be sent, with the head's form to waive it.
-pub fn unsendable(signed: &SignedIn, case: &v1::Case) -> Markup {
+pub fn unsendable(signed: &SignedIn, case: &v1::Case) -> Html {
     let l = signed.l;
     let kinds = case.obligations.iter().flat_map(|owed| &owed.unsendable_requests).filter(|_| !case.blocked);
     html! { @for (n, kind) in kinds.enumerate() {

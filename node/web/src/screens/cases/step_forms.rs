@@ -6,7 +6,7 @@ use okno_client::v1::{DayKind, DocumentNeed, advance_case_request::Step};
 use std::collections::BTreeMap;
 
 /// Renders a closed list of grounds to tick.
-fn grounds(l: Language, grounds: &[v1::Ground]) -> Markup {
+fn grounds(l: Language, grounds: &[v1::Ground]) -> Html {
     html! {
         @if !grounds.is_empty() {
             fieldset {
@@ -23,7 +23,7 @@ pub fn fields(
     case: &v1::Case,
     catalogue: &Catalogue,
     people: &BTreeMap<String, String>,
-) -> Markup {
+) -> Html {
     let text = |name: &str, label, required| field(Field { name, label, required, ..Field::default() });
     let service = &catalogue.service;
     let recipient = || {
@@ -113,7 +113,7 @@ pub fn suggest_field<'a>(
     value: &str,
     required: bool,
     usual: impl Iterator<Item = &'a str>,
-) -> Markup {
+) -> Html {
     let list = format!("{name}-usual");
     html! {
         div.field {
@@ -124,7 +124,7 @@ pub fn suggest_field<'a>(
     }
 }
 
-fn suspension(l: Language, catalogue: &Catalogue) -> Markup {
+fn suspension(l: Language, catalogue: &Catalogue) -> Html {
     let reasons = &catalogue.service.suspension_reasons;
     let options: Vec<_> = reasons
         .iter()

@@ -89,7 +89,7 @@ fn available(signed: &SignedIn, case: &v1::Case, service: &v1::Service) -> Vec<&
 }
 
 /// Renders the usual step as the page's only primary button. A list holds the other steps, followed by `more`.
-pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue, more: &Markup) -> Markup {
+pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue, more: &Html) -> Html {
     let (l, steps) = (signed.l, available(signed, case, &catalogue.service));
     let usual = steps.first().filter(|step| FORWARD.contains(step));
     let path = |step: &str| match is_handing_out(step, case) {

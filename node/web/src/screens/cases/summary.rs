@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 /// The number of one holder's papers that are named. The others are counted.
 const NAMED_MAX: usize = 3;
 
-pub fn section(l: Language, case: &v1::Case, offices: &[v1::Office]) -> Markup {
+pub fn section(l: Language, case: &v1::Case, offices: &[v1::Office]) -> Html {
     let (owed, location) =
         (case.obligations.clone().unwrap_or_default(), case.location.clone().unwrap_or_default());
     let office =
@@ -49,7 +49,7 @@ pub fn section(l: Language, case: &v1::Case, offices: &[v1::Office]) -> Markup {
             @if held.is_empty() { p { (l.t("Оригиналов для возврата и результата в деле не записано.", "The case records no original to return, and no result.")) } }
             @if location.issuing_office != location.holding_office { p { (l.t("Место выдачи: ", "To be collected in: ")) (office(&location.issuing_office)) } }
             h2 { (l.t("Кто что должен", "Who owes what")) }
-            @if debts.0.is_empty() { p { (l.t("Недостающих документов и платежей не записано.", "No missing document or payment is recorded.")) } } @else { (debts) }
+            @if crate::ui::is_blank(&debts) { p { (l.t("Недостающих документов и платежей не записано.", "No missing document or payment is recorded.")) } } @else { (debts) }
         }
     }
 }

@@ -12,7 +12,7 @@ const UPHELD: &[Outcome] = &[Outcome::Upheld, Outcome::PartlyUpheld];
 const FORWARDED: &[Outcome] = &[Outcome::Forwarded];
 
 /// Renders a recorded decision.
-pub fn recorded(l: Language, one: &v1::Complaint, place: &Place) -> Markup {
+pub fn recorded(l: Language, one: &v1::Complaint, place: &Place) -> Html {
     let day = time::date(one.end_recorded_at.as_ref(), place.office.utc_offset_minutes);
     html! {
         h2 { (label_of(l, &OUTCOMES, &one.outcome())) }
@@ -30,13 +30,13 @@ pub fn recorded(l: Language, one: &v1::Complaint, place: &Place) -> Markup {
 }
 
 /// Renders a field that is shown only for these outcomes.
-fn field_for(outcomes: &[Outcome], name: &str, label: &str, value: &str) -> Markup {
+fn field_for(outcomes: &[Outcome], name: &str, label: &str, value: &str) -> Html {
     let values: Vec<_> = outcomes.iter().map(|outcome| i32::from(*outcome).to_string()).collect();
     html! { div data-when="outcome" data-equals=(serde_json::json!(values).to_string()) { (field(Field { name, label, value, ..Field::default() })) } }
 }
 
 /// Renders the form of the decision. `draft` holds a revoked one, so that its text need not be typed again.
-fn deciding(signed: &SignedIn, one: &v1::Complaint, draft: &v1::Complaint, place: &Place) -> Markup {
+fn deciding(signed: &SignedIn, one: &v1::Complaint, draft: &v1::Complaint, place: &Place) -> Html {
     let l = signed.l;
     let forwarding = match one.recipient() {
         Recipient::Unspecified => None,
@@ -73,7 +73,7 @@ fn deciding(signed: &SignedIn, one: &v1::Complaint, draft: &v1::Complaint, place
 }
 
 /// Renders what can be done between the decision and the sending of its answer.
-fn unsent(signed: &SignedIn, one: &v1::Complaint) -> Markup {
+fn unsent(signed: &SignedIn, one: &v1::Complaint) -> Html {
     let (l, id) = (signed.l, &one.complaint_id);
     html! {
         @if one.answer_deadline.is_some() {
@@ -93,7 +93,7 @@ pub fn section(
     one: &v1::Complaint,
     corrections: &[v1::ComplaintCorrection],
     place: &Place,
-) -> Markup {
+) -> Html {
     let l = signed.l;
     let revoked =
         corrections.iter().filter_map(|one| one.before.as_ref()).rfind(|before| before.ended_by.is_some());

@@ -39,7 +39,7 @@ async fn applicant_of(signed: &SignedIn, number: &str) -> Option<(String, String
     ))
 }
 
-pub async fn new(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub async fn new(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let (l, case_number) = (signed.l, query.text("case"));
     let (complainant, contact) = applicant_of(&signed, &case_number).await.unwrap_or_default();
     let title = l.t("Новая жалоба", "New complaint");
@@ -64,7 +64,7 @@ pub async fn record(signed: SignedIn, form: Posted) -> PageResult<Redirect> {
     Ok(to_numbered_page(recorded.complaint_id, &recorded.number))
 }
 
-pub async fn edit(signed: SignedIn, Path(id): Path<Uuid>) -> PageResult<Markup> {
+pub async fn edit(signed: SignedIn, Path(id): Path<Uuid>) -> PageResult<Html> {
     let (l, (one, corrections)) = (signed.l, load(&signed, id).await?);
     let title = format!("{} № {}", l.t("Исправление жалобы", "Correcting complaint"), one.number);
     let v1::Complaint {

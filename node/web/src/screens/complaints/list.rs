@@ -15,7 +15,7 @@ async fn offices(signed: &SignedIn) -> PageResult<(std::sync::Arc<[v1::Office]>,
     Ok(([own.clone()].into(), own.code.clone()))
 }
 
-fn table(l: Language, id: &str, complaints: &[v1::Complaint], offices: &[v1::Office]) -> Markup {
+fn table(l: Language, id: &str, complaints: &[v1::Complaint], offices: &[v1::Office]) -> Html {
     html! {
         table id=(id) {
             thead { tr {
@@ -36,7 +36,7 @@ fn table(l: Language, id: &str, complaints: &[v1::Complaint], offices: &[v1::Off
     }
 }
 
-pub async fn open(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub async fn open(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let (l, (offices, office)) = (signed.l, offices(&signed).await?);
     let list = v1::ListComplaintsRequest {
         all_offices: office.is_empty(),
@@ -63,7 +63,7 @@ pub async fn open(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<M
     Ok(page::full(&signed, title, content))
 }
 
-pub async fn period(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub async fn period(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let (l, (offices, office)) = (signed.l, offices(&signed).await?);
     let today = time::today(offices.iter().map(|office| office.utc_offset_minutes).max().unwrap_or(0));
     let day = |name, usual: jiff::civil::Date| {

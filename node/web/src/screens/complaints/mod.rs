@@ -86,7 +86,7 @@ fn may_correct(signed: &SignedIn, author: Option<&v1::Actor>) -> bool {
 }
 
 /// Renders one entry of a description list, unless its text is empty.
-fn fact(name: &str, text: &str) -> Markup {
+fn fact(name: &str, text: &str) -> Html {
     html! { @if !text.is_empty() { dt { (name) } dd { (text) } } }
 }
 
@@ -103,7 +103,7 @@ fn options<T: Copy + Into<i32>>(l: Language, all: &[(T, &'static str, &'static s
 }
 
 /// Renders the term that the centre has to meet next, or the last one that it had.
-fn due(l: Language, complaint: &v1::Complaint) -> Markup {
+fn due(l: Language, complaint: &v1::Complaint) -> Html {
     let (action, deadline) = if complaint.answer_deadline.is_some() && complaint.sent_on.is_empty() {
         (l.t("отправить ответ до ", "send the answer by "), &complaint.answer_deadline)
     } else if complaint.recipient() == v1::ComplaintRecipient::Unspecified {

@@ -25,11 +25,11 @@ impl Place {
 }
 
 /// Renders the link that prints the `acknowledgement` or the `answer`.
-pub fn print_link(id: &str, sheet: &str, label: &str) -> Markup {
+pub fn print_link(id: &str, sheet: &str, label: &str) -> Html {
     html! { a.button.second href=(format!("/complaints/{id}/print/{sheet}?print=1&back=/complaints/{id}")) { (label) } }
 }
 
-fn facts(l: Language, one: &v1::Complaint, place: &Place) -> Markup {
+fn facts(l: Language, one: &v1::Complaint, place: &Place) -> Html {
     html! {
         (fact(l.t("Кто жалуется", "Who complains"), &one.complainant))
         (fact(l.t("Куда ответить", "Where to answer"), &one.contact))
@@ -43,11 +43,11 @@ fn facts(l: Language, one: &v1::Complaint, place: &Place) -> Markup {
     }
 }
 
-fn file_list(l: Language, all: &[v1::FileRef]) -> Markup {
+fn file_list(l: Language, all: &[v1::FileRef]) -> Html {
     html! { ul { @for file in all { li { a href=(files::link(file)) download { (file.name) " (" (files::size(l, file.size)) ")" } } } } }
 }
 
-fn attachments(signed: &SignedIn, one: &v1::Complaint) -> Markup {
+fn attachments(signed: &SignedIn, one: &v1::Complaint) -> Html {
     let (l, id) = (signed.l, &one.complaint_id);
     html! {
         section.panel #attachments {
@@ -75,7 +75,7 @@ fn attachments(signed: &SignedIn, one: &v1::Complaint) -> Markup {
     }
 }
 
-fn correction(l: Language, correction: &v1::ComplaintCorrection, place: &Place) -> Markup {
+fn correction(l: Language, correction: &v1::ComplaintCorrection, place: &Place) -> Html {
     let before = correction.before.clone().unwrap_or_default();
     let (title, content) = if !before.attachments.is_empty() {
         (l.t("Убрано приложение", "Attachment removed"), file_list(l, &before.attachments))
@@ -99,7 +99,7 @@ fn correction(l: Language, correction: &v1::ComplaintCorrection, place: &Place) 
 }
 
 /// Renders all that the person whom a complaint is against may know of it. `number` is empty if it is unknown.
-fn withheld(signed: &SignedIn, number: &str) -> Markup {
+fn withheld(signed: &SignedIn, number: &str) -> Html {
     let l = signed.l;
     let title = match (number, l) {
         ("", _) => l.t("Жалоба зарегистрирована", "The complaint is registered").to_owned(),
@@ -124,7 +124,7 @@ fn withheld(signed: &SignedIn, number: &str) -> Markup {
     page::full(signed, &title, content)
 }
 
-pub async fn show(signed: SignedIn, Path(id): Path<Uuid>, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Path(id): Path<Uuid>, Query(query): Query<Posted>) -> PageResult<Html> {
     let l = signed.l;
     let (one, corrections) = match load(&signed, id).await {
         Err(error) if error.is(reason::COMPLAINT_AGAINST_CALLER) => {
@@ -191,7 +191,7 @@ pub async fn print(
     signed: SignedIn,
     Path((complaint_id, sheet)): Path<(String, String)>,
     Query(query): Query<prints::PrintQuery>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let (l, answer) = (signed.l, sheet == "answer");
     let sheet = signed.call(v1::RenderComplaintRequest { read: None, complaint_id, answer }).await?.sheet;
     let title = if answer {

@@ -16,7 +16,7 @@ pub fn is_offered(signed: &SignedIn, case: &v1::Case) -> bool {
         && case.parties.iter().all(|party| party.received_by.is_empty())
 }
 
-pub async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
     let (l, case) = (signed.l, load(&signed, &id).await?);
     let content = html! {
         form.panel method="post" action=(path(&case, "annul")) {

@@ -16,7 +16,7 @@ pub fn is_correctable(signed: &SignedIn, case: &v1::Case, document: &v1::Documen
     by_staff && accepts_documents(case.state()) && may_correct(signed, case)
 }
 
-pub async fn show(signed: SignedIn, Path((id, number)): Path<(String, u32)>) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Path((id, number)): Path<(String, u32)>) -> PageResult<Html> {
     let (l, case) = (signed.l, load(&signed, &id).await?);
     let title = format!("{} № {number}", l.t("Исправить документ", "Correct document"));
     let Some(document) = case.documents.iter().find(|document| document.number == number) else {

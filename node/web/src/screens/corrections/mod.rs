@@ -33,7 +33,7 @@ fn may_correct(signed: &SignedIn, case: &v1::Case) -> bool {
 }
 
 /// Renders the corrections that the case allows now.
-pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
+pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Html {
     if !may_correct(signed, case) {
         return html! {};
     }
@@ -85,7 +85,7 @@ async fn load(signed: &SignedIn, id: &str) -> PageResult<v1::Case> {
 }
 
 /// Renders a correction's page, which names the case and leads back to it.
-fn frame(signed: &SignedIn, case: &v1::Case, title: &str, content: Markup) -> Markup {
+fn frame(signed: &SignedIn, case: &v1::Case, title: &str, content: Html) -> Html {
     let l = signed.l;
     let content = html! {
         h1 { (title) }
@@ -96,7 +96,7 @@ fn frame(signed: &SignedIn, case: &v1::Case, title: &str, content: Markup) -> Ma
     page::full(signed, title, content)
 }
 
-fn reason_field(l: Language, id: &str, focus: bool) -> Markup {
+fn reason_field(l: Language, id: &str, focus: bool) -> Html {
     field(Field {
         id,
         name: "reason",
@@ -115,7 +115,7 @@ fn edited(typed: String, shown: &str) -> Option<String> {
 }
 
 /// Renders a text field together with the hidden `shown_…` copy of its value that [`edited`] needs.
-fn editable(name: &str, label: &str, value: &str) -> Markup {
+fn editable(name: &str, label: &str, value: &str) -> Html {
     html! {
         (field(Field { name, label, value, ..Field::default() }))
         input type="hidden" name=(format!("shown_{name}")) value=(value);

@@ -7,7 +7,7 @@ pub const fn title(l: Language) -> &'static str {
     l.t("Исправить результат", "Correct the result")
 }
 
-pub async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
     let (l, case) = (signed.l, load(&signed, &id).await?);
     let (label, text) = match case.outcome() {
         v1::CaseOutcome::Refusal => (l.t("Почему отказано", "Why it was refused"), &case.reason),

@@ -7,7 +7,7 @@ pub fn title(l: Language, case: &v1::Case) -> String {
     format!("{} «{}»", l.t("Отменить шаг", "Revoke the step"), case.revocable_title)
 }
 
-pub async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
     let (l, case) = (signed.l, load(&signed, &id).await?);
     let Some(step) = case.steps.iter().find(|step| step.number == case.revocable_step) else {
         let title = l.t("Шаг отменить нельзя", "The step cannot be revoked");

@@ -24,7 +24,7 @@ pub fn obstacle(signed: &SignedIn, case: &v1::Case) -> Option<&'static str> {
     ))
 }
 
-pub async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
     let (l, case) = (signed.l, load(&signed, &id).await?);
     if let Some(obstacle) = obstacle(&signed, &case) {
         return Ok(frame(&signed, &case, title(l), note(l, false, obstacle)));

@@ -46,7 +46,7 @@ fn hindered(l: Language, hindrance: BookingHindrance) -> &'static str {
 }
 
 /// Renders, by day, the number of booked visits that cannot take place, so that staff can warn the visitors.
-fn to_warn(l: Language, hindered: &[v1::Booking]) -> Markup {
+fn to_warn(l: Language, hindered: &[v1::Booking]) -> Html {
     let mut days: BTreeMap<&str, usize> = BTreeMap::new();
     for booking in hindered.iter().filter_map(|booking| booking.booking.as_ref()) {
         *days.entry(&booking.day).or_default() += 1;
@@ -64,7 +64,7 @@ fn to_warn(l: Language, hindered: &[v1::Booking]) -> Markup {
 }
 
 /// `GET /desk/bookings`: lists the appointments of one day.
-pub async fn show(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageResult<Html> {
     let l = signed.l;
     let office = signed.office()?;
     let offset = office.utc_offset_minutes;
@@ -167,7 +167,7 @@ fn grouped(booking: &v1::Booking) -> String {
     code.split_at_checked(3).map_or_else(|| code.to_owned(), |(first, rest)| format!("{first} {rest}"))
 }
 
-fn table(l: Language, all: &[v1::Booking], services: &names::Names, today: bool, offset: i32) -> Markup {
+fn table(l: Language, all: &[v1::Booking], services: &names::Names, today: bool, offset: i32) -> Html {
     html! {
         table #bookings {
             (columns(l, &[
@@ -252,7 +252,7 @@ pub async fn cancel(signed: SignedIn, Form(form): Form<BookingForm>) -> PageResu
 }
 
 /// `GET /desk/book`: lets the officer choose a service, and then a day and a time.
-pub async fn choose(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageResult<Markup> {
+pub async fn choose(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageResult<Html> {
     let l = signed.l;
     let title = l.t("Записать посетителя", "Book for a visitor");
     if query.service.is_empty() && query.q.is_empty() {
@@ -274,7 +274,7 @@ pub async fn slot_picker(
     code: &str,
     day: &str,
     path: &str,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let (l, service) = (signed.l, service::of(signed, code).await?);
     let today = time::today(office.utc_offset_minutes);
     let free = try_join_all(days(today).map(async |date| {

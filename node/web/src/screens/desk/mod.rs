@@ -56,7 +56,7 @@ async fn tickets(signed: &SignedIn, office: &str, states: &[TicketState]) -> Pag
 }
 
 /// Wraps content in a desk page with tabs to the other desk pages.
-fn frame(signed: &SignedIn, title: &str, content: Markup) -> Markup {
+fn frame(signed: &SignedIn, title: &str, content: Html) -> Html {
     let l = signed.l;
     let pages = [
         ("/desk", l.t("Очередь", "Queue")),
@@ -84,7 +84,7 @@ struct DeskQuery {
     booked: u64,
 }
 
-async fn show(signed: SignedIn, Query(query): Query<DeskQuery>) -> PageResult<Markup> {
+async fn show(signed: SignedIn, Query(query): Query<DeskQuery>) -> PageResult<Html> {
     let l = signed.l;
     let office = signed.office()?;
     let settings = v1::GetQueueSettingsRequest { office: office.code.clone(), ..Default::default() };
@@ -111,7 +111,7 @@ async fn show(signed: SignedIn, Query(query): Query<DeskQuery>) -> PageResult<Ma
 }
 
 /// Lists today's no-shows, the latest first, so that one can get its place back.
-async fn missed(signed: SignedIn) -> PageResult<Markup> {
+async fn missed(signed: SignedIn) -> PageResult<Html> {
     let (l, office) = (signed.l, signed.office()?);
     let mut all = tickets(&signed, &office.code, &[TicketState::Finished]).await?;
     let today = time::today(office.utc_offset_minutes).to_string();
@@ -133,7 +133,7 @@ async fn missed(signed: SignedIn) -> PageResult<Markup> {
 }
 
 /// Renders the control with which the head can end the day early.
-fn end(l: Language) -> Markup {
+fn end(l: Language) -> Html {
     html! {
         details.discard {
             summary { (l.t("Закончить день раньше", "End the day early")) }
@@ -157,11 +157,11 @@ struct ListParams {
 }
 
 /// Renders only the ticket lists, which the page fetches whenever the queue changes.
-async fn fragment(visit: Visit, Query(params): Query<ListParams>) -> PageResult<Markup> {
+async fn fragment(visit: Visit, Query(params): Query<ListParams>) -> PageResult<Html> {
     lists(&visit, &params).await
 }
 
-async fn lists(visit: &Visit, params: &ListParams) -> PageResult<Markup> {
+async fn lists(visit: &Visit, params: &ListParams) -> PageResult<Html> {
     let l = visit.l;
     let states = || vec![TicketState::Waiting.into(), TicketState::PutOff.into()];
     let mut all = every!(
@@ -187,7 +187,7 @@ async fn lists(visit: &Visit, params: &ListParams) -> PageResult<Markup> {
     })
 }
 
-fn table(l: Language, tickets: &[v1::Ticket], params: &ListParams, services: &names::Names) -> Markup {
+fn table(l: Language, tickets: &[v1::Ticket], params: &ListParams, services: &names::Names) -> Html {
     if tickets.is_empty() {
         return empty_message(l.t("Никого нет", "Nobody"));
     }
@@ -202,7 +202,7 @@ fn table(l: Language, tickets: &[v1::Ticket], params: &ListParams, services: &na
     }
 }
 
-fn row(l: Language, ticket: &v1::Ticket, params: &ListParams, services: &names::Names) -> Markup {
+fn row(l: Language, ticket: &v1::Ticket, params: &ListParams, services: &names::Names) -> Html {
     let field = html! { input type="hidden" name="ticket" value=(name(ticket)); };
     html! {
         tr id=(ticket.number) {

@@ -14,7 +14,7 @@ const SUGGESTIONS_MAX: usize = 6;
 
 /// Renders the search field and the container for its results. `id` must be unique on the page. If `focus` is
 /// set, the field receives the initial focus.
-pub fn field(l: Language, id: &str, label: &str, focus: bool) -> Markup {
+pub fn field(l: Language, id: &str, label: &str, focus: bool) -> Html {
     let list = format!("{id}-found");
     html! {
         // Enter activates the form's first button. This hidden one selects the only service that matches the
@@ -36,7 +36,7 @@ pub struct SearchQuery {
 }
 
 /// `GET /desk/services?q=…`: renders the result buttons while the officer types.
-pub async fn list(signed: SignedIn, Query(query): Query<SearchQuery>) -> PageResult<Markup> {
+pub async fn list(signed: SignedIn, Query(query): Query<SearchQuery>) -> PageResult<Html> {
     let l = signed.l;
     if query.q.trim().is_empty() {
         return Ok(html! {});
@@ -49,7 +49,7 @@ pub async fn list(signed: SignedIn, Query(query): Query<SearchQuery>) -> PageRes
     })
 }
 
-fn button(l: Language, service: &v1::ServiceSummary) -> Markup {
+fn button(l: Language, service: &v1::ServiceSummary) -> Html {
     let title = names::clipped(names::title(service, l == Language::English), names::TITLE_MAX);
     html! { button.small name="service" value=(service.code) { (title) } }
 }

@@ -15,7 +15,7 @@ const ARRIVAL_NORM: u32 = 2;
 const MINUTES: [(&str, &str); 5] = [("5", "5"), ("10", "10"), ("15", "15"), ("30", "30"), ("60", "60")];
 
 /// Renders the queue strip for an officer from a snapshot of the office's queue.
-pub fn strip(signed: &SignedIn, office: &v1::Office, snapshot: &QueueSnapshot) -> Markup {
+pub fn strip(signed: &SignedIn, office: &v1::Office, snapshot: &QueueSnapshot) -> Html {
     let l = signed.l;
     let window = signed.window();
     let QueueSnapshot { desks, windows, waiting } = snapshot;
@@ -54,11 +54,11 @@ fn may_call(window: &v1::Window, ticket: &v1::Ticket) -> bool {
 }
 
 /// Renders a drop-down menu for rarely used actions.
-fn more(label: &str, content: Markup) -> Markup {
+fn more(label: &str, content: Html) -> Html {
     html! { details.menu name="strip" { summary { (label) } div { (content) } } }
 }
 
-fn at_window(l: Language, desk: &v1::Desk, others: &[&str], offset: i32) -> Markup {
+fn at_window(l: Language, desk: &v1::Desk, others: &[&str], offset: i32) -> Html {
     let open = |words| action_form("/desk/open", words, "F8", "", html! {});
     if let Some(ticket) = &desk.ticket {
         return if ticket.state() == TicketState::Called {
@@ -94,12 +94,12 @@ fn at_window(l: Language, desk: &v1::Desk, others: &[&str], offset: i32) -> Mark
     }
 }
 
-fn ticket_field(ticket: &v1::Ticket) -> Markup {
+fn ticket_field(ticket: &v1::Ticket) -> Html {
     html! { input type="hidden" name="ticket" value=(name(ticket)); }
 }
 
 /// Renders the current visitor: the ticket number, the purpose and the elapsed time.
-fn visitor(l: Language, ticket: &v1::Ticket, state: &str, running: Markup) -> Markup {
+fn visitor(l: Language, ticket: &v1::Ticket, state: &str, running: Html) -> Html {
     html! {
         p.ticket data-state=(state) {
             strong { (okno_client::tickets::printed(ticket)) }
@@ -109,7 +109,7 @@ fn visitor(l: Language, ticket: &v1::Ticket, state: &str, running: Markup) -> Ma
     }
 }
 
-fn called(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
+fn called(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Html {
     let since =
         time::running_within(ticket.called_at.as_ref(), ARRIVAL_NORM, l.t("не идёт", "does not come"));
     let running = html! {
@@ -128,7 +128,7 @@ fn called(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
     }
 }
 
-fn in_service(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
+fn in_service(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Html {
     let since =
         time::running_within(ticket.begun_at.as_ref(), SERVICE_NORM, l.t("дольше нормы", "beyond the norm"));
     let (place, russian, english) = work_page(ticket);
@@ -141,7 +141,7 @@ fn in_service(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
 }
 
 /// Renders the forms that redirect a ticket to another window or another service.
-fn redirect_forms(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
+fn redirect_forms(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Html {
     let windows = others.iter().map(|window| (*window, *window));
     html! {
         @if !others.is_empty() {

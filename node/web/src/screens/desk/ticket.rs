@@ -14,7 +14,7 @@ pub struct TicketQuery {
 }
 
 /// `GET /desk/ticket?of=2026-12-22:А015`: shows one ticket.
-pub async fn show(signed: SignedIn, Query(query): Query<TicketQuery>) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Query(query): Query<TicketQuery>) -> PageResult<Html> {
     let l = signed.l;
     let office = signed.office()?;
     let all = tickets(&signed, &office.code, &[]).await?;
@@ -38,7 +38,7 @@ pub async fn show(signed: SignedIn, Query(query): Query<TicketQuery>) -> PageRes
     Ok(frame(&signed, &title, content))
 }
 
-fn of(ticket: &v1::Ticket) -> Markup {
+fn of(ticket: &v1::Ticket) -> Html {
     html! { input type="hidden" name="ticket" value=(name(ticket)); }
 }
 
@@ -57,7 +57,7 @@ fn issued_message(l: Language, ticket: &v1::Ticket, ahead: u32) -> String {
     }
 }
 
-async fn facts(signed: &SignedIn, ticket: &v1::Ticket, offset: i32) -> PageResult<Markup> {
+async fn facts(signed: &SignedIn, ticket: &v1::Ticket, offset: i32) -> PageResult<Html> {
     let l = signed.l;
     let services = names::service_titles(&signed.visit).await?;
     let times = |count: u32| counted(count.into(), ["раз", "раза", "раз"]);
@@ -79,7 +79,7 @@ async fn facts(signed: &SignedIn, ticket: &v1::Ticket, offset: i32) -> PageResul
 }
 
 /// Renders the forms that change a waiting ticket: its note, its window, or closing it.
-async fn changes(signed: &SignedIn, ticket: &v1::Ticket) -> PageResult<Markup> {
+async fn changes(signed: &SignedIn, ticket: &v1::Ticket) -> PageResult<Html> {
     let l = signed.l;
     let request = v1::ListDesksRequest { office: signed.office()?.code.clone(), ..Default::default() };
     let desks = signed.call(request).await?.desks;
@@ -132,7 +132,7 @@ const OTHER_PURPOSES: [VisitPurpose; 3] =
     [VisitPurpose::CollectResult, VisitPurpose::AskStatus, VisitPurpose::Other];
 
 /// `GET /desk/new`: the form that issues a ticket to a visitor who did not use the kiosk.
-pub async fn new(signed: SignedIn) -> PageResult<Markup> {
+pub async fn new(signed: SignedIn) -> PageResult<Html> {
     let l = signed.l;
     let office = signed.office()?;
     let of = v1::GetQueueSettingsRequest { office: office.code.clone(), ..Default::default() };
@@ -219,7 +219,7 @@ pub fn redirect_to_ticket(ticket: &v1::Ticket, ahead: u32) -> Response {
 }
 
 /// `GET /desk/unfinished?of=…`: asks for confirmation before finishing a visit whose reception is half done.
-pub async fn unfinished(signed: SignedIn, Query(query): Query<TicketQuery>) -> PageResult<Markup> {
+pub async fn unfinished(signed: SignedIn, Query(query): Query<TicketQuery>) -> PageResult<Html> {
     let l = signed.l;
     let content = html! {
         section.panel {

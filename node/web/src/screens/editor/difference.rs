@@ -149,7 +149,7 @@ impl Comparison<'_> {
     }
 }
 
-pub fn table(l: Language, changes: &[Change]) -> Markup {
+pub fn table(l: Language, changes: &[Change]) -> Html {
     html! {
         @if changes.is_empty() { p.nothing { (l.t("Отличий нет", "There is no difference")) } } @else {
             table.changes {

@@ -28,11 +28,7 @@ fn edition_title(l: Language, number: u32) -> String {
     }
 }
 
-async fn overview(
-    editor: SignedIn,
-    Path(code): Path<String>,
-    Query(done): Query<Done>,
-) -> PageResult<Markup> {
+async fn overview(editor: SignedIn, Path(code): Path<String>, Query(done): Query<Done>) -> PageResult<Html> {
     let l = editor.l;
     let (work, current, services) = tokio::try_join!(
         Work::load(&editor, &code),
@@ -81,7 +77,7 @@ async fn overview(
     Ok(frame(&editor, &work, "", l.t("Услуга", "Service"), content))
 }
 
-fn editions(l: Language, work: &Work, current: &Edition) -> Markup {
+fn editions(l: Language, work: &Work, current: &Edition) -> Html {
     let today = work::today().to_string();
     html! {
         ul { @for one in current.editions.iter().rev() {
@@ -98,7 +94,7 @@ fn editions(l: Language, work: &Work, current: &Edition) -> Markup {
     }
 }
 
-async fn changes(editor: SignedIn, Path((code, number)): Path<(String, u32)>) -> PageResult<Markup> {
+async fn changes(editor: SignedIn, Path((code, number)): Path<(String, u32)>) -> PageResult<Html> {
     let l = editor.l;
     let (work, choices, edition) = tokio::try_join!(
         Work::load(&editor, &code),

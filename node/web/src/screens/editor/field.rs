@@ -97,7 +97,7 @@ async fn show(
     editor: SignedIn,
     Path((code, path)): Path<(String, String)>,
     Query(shown): Query<Shown>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let l = editor.l;
     let work = Work::load(&editor, &code).await?;
     let field = tree::get(work.form(), &path).ok_or_else(|| gone(l))?;
@@ -133,12 +133,12 @@ async fn show(
     Ok(frame(&editor, &work, &page, l.t("Поле заявления", "Field of the application"), content))
 }
 
-fn line(name: &str, label: &str, value: &str) -> Markup {
+fn line(name: &str, label: &str, value: &str) -> Html {
     parts::field(parts::Field { name, label, value, ..Default::default() })
 }
 
 /// Renders the inputs that depend on the field's kind.
-fn details(l: Language, field: &Field) -> Markup {
+fn details(l: Language, field: &Field) -> Html {
     let texts: Vec<&str> = field.choices.iter().map(Choice::text).collect();
     let bound = |bound: &Option<Number>| bound.as_ref().map(Number::to_string).unwrap_or_default();
     // A source that only a file can name stays selected.
@@ -171,7 +171,7 @@ fn details(l: Language, field: &Field) -> Markup {
 }
 
 /// Renders a box for each value of the earlier siblings. A box posts `<sibling>=<value>`.
-fn condition(l: Language, field: &Field, siblings: &[Field]) -> Markup {
+fn condition(l: Language, field: &Field, siblings: &[Field]) -> Html {
     let mut boxes: Vec<(String, String)> = Vec::new();
     for other in siblings.iter().take_while(|other| other.name != field.name) {
         let label = names::clipped(&other.label, 60);

@@ -22,7 +22,7 @@ pub fn kind_label(l: Language, kind: FieldType) -> &'static str {
     l.t(ru, en)
 }
 
-pub fn kind_choice(l: Language, kind: FieldType) -> Markup {
+pub fn kind_choice(l: Language, kind: FieldType) -> Html {
     choice(
         "type",
         l.t("Вид поля", "Kind of field"),
@@ -32,7 +32,7 @@ pub fn kind_choice(l: Language, kind: FieldType) -> Markup {
 }
 
 /// Renders the list of the groups for which `fits` holds, with `selected` chosen.
-pub fn group_choice(l: Language, work: &Work, selected: &str, fits: impl Fn(&str) -> bool) -> Markup {
+pub fn group_choice(l: Language, work: &Work, selected: &str, fits: impl Fn(&str) -> bool) -> Html {
     let nodes = tree::flatten(work.form());
     let groups = nodes.iter().filter(|node| tree::is_container(node.field.kind) && fits(&node.path));
     let groups: Vec<_> =
@@ -46,7 +46,7 @@ pub fn group_choice(l: Language, work: &Work, selected: &str, fits: impl Fn(&str
     )
 }
 
-async fn show(editor: SignedIn, Path(code): Path<String>, Query(shown): Query<Shown>) -> PageResult<Markup> {
+async fn show(editor: SignedIn, Path(code): Path<String>, Query(shown): Query<Shown>) -> PageResult<Html> {
     let l = editor.l;
     let work = Work::load(&editor, &code).await?;
     let fields = &work.form().fields;
@@ -70,7 +70,7 @@ async fn show(editor: SignedIn, Path(code): Path<String>, Query(shown): Query<Sh
     Ok(frame(&editor, &work, "/form", l.t("Заявление", "Application form"), content))
 }
 
-fn branch(l: Language, work: &Work, fields: &[Field], group: &str, shown: &Shown) -> Markup {
+fn branch(l: Language, work: &Work, fields: &[Field], group: &str, shown: &Shown) -> Html {
     html! {
         ol.tree { @for (place, one) in fields.iter().enumerate() {
             @let path = tree::join(group, &one.name);

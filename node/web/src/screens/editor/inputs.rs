@@ -109,7 +109,7 @@ pub fn groups(
     values: &Fields,
     choices: &Choices,
     problems: &[Placed],
-) -> Markup {
+) -> Html {
     html! {
         @for group in groups {
             @let key = |property: &Property| format!("{}{}", group.prefix, property.key);
@@ -129,7 +129,7 @@ pub fn groups(
     }
 }
 
-fn input(l: Language, property: &Property, key: &str, value: &str, choices: &Choices, error: &str) -> Markup {
+fn input(l: Language, property: &Property, key: &str, value: &str, choices: &Choices, error: &str) -> Html {
     let (label, hint) = (l.t(property.label.0, property.label.1), l.t(property.hint.0, property.hint.1));
     let line = Field { name: key, label, value, hint, error, ..Field::default() };
     let mut options = options(l, property.kind, choices);
@@ -171,12 +171,12 @@ fn input(l: Language, property: &Property, key: &str, value: &str, choices: &Cho
     }
 }
 
-pub fn flag(name: &str, label: &str, checked: bool) -> Markup {
+pub fn flag(name: &str, label: &str, checked: bool) -> Html {
     html! { div.field { label.one { input id=(name) type="checkbox" name=(name) value="1" checked[checked]; (label) } } }
 }
 
 /// Renders a text input of several rows.
-pub fn text_area(field: Field<'_>, rows: usize) -> Markup {
+pub fn text_area(field: Field<'_>, rows: usize) -> Html {
     let hint = (!field.hint.is_empty()).then(|| format!("{}-hint", field.name));
     html! {
         div.field {
@@ -199,7 +199,7 @@ pub fn move_buttons(
     place: usize,
     count: usize,
     focus: Option<Direction>,
-) -> Markup {
+) -> Html {
     let (first, last) = (place == 0, place + 1 == count);
     let up = focus.is_some_and(|direction| !first && (direction == Direction::Up || last));
     html! {

@@ -30,7 +30,7 @@ struct Search {
     skip: usize,
 }
 
-async fn show(editor: SignedIn, Query(search): Query<Search>) -> PageResult<Markup> {
+async fn show(editor: SignedIn, Query(search): Query<Search>) -> PageResult<Html> {
     let l = editor.l;
     let (rows, started) = tokio::try_join!(rows(&editor, &search), work::index(&editor))?;
     let title = l.t("Услуги", "Services");
@@ -60,11 +60,11 @@ async fn show(editor: SignedIn, Query(search): Query<Search>) -> PageResult<Mark
     Ok(page::full(&editor, title, content))
 }
 
-async fn found(editor: SignedIn, Query(search): Query<Search>) -> PageResult<Markup> {
+async fn found(editor: SignedIn, Query(search): Query<Search>) -> PageResult<Html> {
     rows(&editor, &search).await
 }
 
-async fn rows(editor: &SignedIn, search: &Search) -> PageResult<Markup> {
+async fn rows(editor: &SignedIn, search: &Search) -> PageResult<Html> {
     let l = editor.l;
     let (list, titles) =
         tokio::try_join!(names::service_list(&editor.visit), names::service_titles(&editor.visit))?;
@@ -132,7 +132,7 @@ impl NewService {
     }
 }
 
-async fn ask(editor: SignedIn, Query(new): Query<NewService>) -> PageResult<Markup> {
+async fn ask(editor: SignedIn, Query(new): Query<NewService>) -> PageResult<Html> {
     let l = editor.l;
     let template = new.template(&editor).await?;
     let title = match (new.from.is_empty(), new.variant.is_empty()) {

@@ -105,7 +105,7 @@ struct Shown {
 }
 
 impl Shown {
-    fn note(&self, l: Language) -> Markup {
+    fn note(&self, l: Language) -> Html {
         html! { @if !self.saved.is_empty() { (note(l, true, l.t("Сохранено в черновике", "Saved in the draft"))) } }
     }
 
@@ -122,12 +122,12 @@ impl Shown {
     }
 }
 
-fn save_button(l: Language) -> Markup {
+fn save_button(l: Language) -> Html {
     html! { div.buttons { button data-next { (l.t("Сохранить", "Save")) " " kbd { "Ctrl+Enter" } } } }
 }
 
 /// Tells that nothing can be changed yet, if the cluster's feature level is too low.
-fn level_note(signed: &SignedIn) -> Markup {
+fn level_note(signed: &SignedIn) -> Html {
     let text = signed.l.t(
         "Менять услуги здесь можно будет, когда закончится обновление системы",
         "Services can be changed here when the system has been upgraded",
@@ -136,7 +136,7 @@ fn level_note(signed: &SignedIn) -> Markup {
 }
 
 /// Renders a page of a service with the links to its other pages. `page` is its address below the service's.
-fn frame(signed: &SignedIn, work: &Work, page: &str, title: &str, content: Markup) -> Markup {
+fn frame(signed: &SignedIn, work: &Work, page: &str, title: &str, content: Html) -> Html {
     let l = signed.l;
     let sections = SECTIONS.iter().map(|section| (format!("/edit/{}", section.slug), section.title));
     let others = [

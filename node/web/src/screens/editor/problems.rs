@@ -124,7 +124,7 @@ fn place(l: Language, sheet: &Sheet, path: &str) -> Placed {
 }
 
 /// Renders problems as links to their fields.
-pub fn list(l: Language, work: &Work, problems: &[Placed]) -> Markup {
+pub fn list(l: Language, work: &Work, problems: &[Placed]) -> Html {
     html! {
         @if !problems.is_empty() {
             div #problems.note role="alert" {

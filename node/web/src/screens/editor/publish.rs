@@ -34,7 +34,7 @@ async fn base_sheet(editor: &SignedIn, code: &str, base: u32) -> PageResult<Shee
     Ok(Edition::read(editor, code, Some(base)).await?.map(|base| base.sheet).unwrap_or_default())
 }
 
-async fn show(editor: SignedIn, Path(code): Path<String>) -> PageResult<Markup> {
+async fn show(editor: SignedIn, Path(code): Path<String>) -> PageResult<Html> {
     let l = editor.l;
     let title = l.t("Публикация", "Publication");
     let (work, choices, current) = tokio::try_join!(

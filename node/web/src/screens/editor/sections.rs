@@ -49,7 +49,7 @@ async fn show(
     editor: SignedIn,
     Path((code, slug)): Path<(String, String)>,
     Query(shown): Query<Shown>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let l = editor.l;
     let (section, page) = (section(l, &slug)?, format!("/edit/{slug}"));
     let (work, choices) = tokio::try_join!(Work::load(&editor, &code), Choices::load(&editor))?;
@@ -82,7 +82,7 @@ fn entries(
     choices: &Choices,
     shown: &Shown,
     problems: &[Placed],
-) -> Markup {
+) -> Html {
     let (entries, add) = (work.sheet().entries(list.key), format!("add.{}", list.key));
     let adding = Field {
         name: &add,
@@ -173,7 +173,7 @@ async fn show_entry(
     editor: SignedIn,
     Path((code, slug, key, entry)): EntryPath,
     Query(shown): Query<Shown>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let l = editor.l;
     let (list, page) = (list(l, &slug, &key)?, format!("/edit/{slug}/{key}/{entry}"));
     let (work, choices) = tokio::try_join!(Work::load(&editor, &code), Choices::load(&editor))?;

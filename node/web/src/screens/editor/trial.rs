@@ -25,8 +25,8 @@ fn page(
     work: &Work,
     (answers, facts): (&Answers, &[String]),
     wrong: &[Problem],
-    outcome: Markup,
-) -> Markup {
+    outcome: Html,
+) -> Html {
     let l = editor.l;
     // The form asks its own questions, so only those about the parties are added.
     let named = Vec::from_iter(work.sheet().entries("rules").iter().flat_map(|rule| rule.lines("when")));
@@ -58,7 +58,7 @@ fn page(
     frame(editor, work, "/try", l.t("Проба заявления", "Trial of the form"), content)
 }
 
-async fn show(editor: SignedIn, Path(code): Path<String>) -> PageResult<Markup> {
+async fn show(editor: SignedIn, Path(code): Path<String>) -> PageResult<Html> {
     let work = Work::load(&editor, &code).await?;
     Ok(page(
         &editor,
@@ -69,7 +69,7 @@ async fn show(editor: SignedIn, Path(code): Path<String>) -> PageResult<Markup> 
     ))
 }
 
-async fn submit(editor: SignedIn, Path(code): Path<String>, posted: Posted) -> PageResult<Markup> {
+async fn submit(editor: SignedIn, Path(code): Path<String>, posted: Posted) -> PageResult<Html> {
     let l = editor.l;
     let work = Work::load(&editor, &code).await?;
     let pairs = posted.0.iter().map(|(name, value)| (name.as_str(), value.as_str()));
@@ -98,7 +98,7 @@ async fn submit(editor: SignedIn, Path(code): Path<String>, posted: Posted) -> P
 }
 
 /// Renders what the rules give for these facts, or the problems of the rules.
-async fn consequences(editor: &SignedIn, work: &Work, facts: &[String]) -> PageResult<Markup> {
+async fn consequences(editor: &SignedIn, work: &Work, facts: &[String]) -> PageResult<Html> {
     let (l, choices) = (editor.l, Choices::load(editor).await?);
     let service = problems::definition(work, &choices).0.service.unwrap_or_default();
     if service.rules.is_empty() {
@@ -128,7 +128,7 @@ async fn consequences(editor: &SignedIn, work: &Work, facts: &[String]) -> PageR
 }
 
 /// Renders the printed application, or the problems that prevent it. Empty answers are made up by the cluster.
-async fn sheet(editor: &SignedIn, work: &Work, answers_json: String) -> PageResult<Markup> {
+async fn sheet(editor: &SignedIn, work: &Work, answers_json: String) -> PageResult<Html> {
     let l = editor.l;
     let (definition, found) = problems::definition(work, &Choices::load(editor).await?);
     let request = v1::PreviewApplicationRequest { read: None, definition: Some(definition), answers_json };
@@ -141,7 +141,7 @@ async fn sheet(editor: &SignedIn, work: &Work, answers_json: String) -> PageResu
     })
 }
 
-async fn printout(editor: SignedIn, Path(code): Path<String>) -> PageResult<Markup> {
+async fn printout(editor: SignedIn, Path(code): Path<String>) -> PageResult<Html> {
     let work = Work::load(&editor, &code).await?;
     let content = sheet(&editor, &work, String::new()).await?;
     Ok(frame(

@@ -59,7 +59,7 @@ pub fn upload_route<H: Handler<T, Arc<App>>, T: 'static>(handler: H) -> MethodRo
 
 /// Renders a file input. Uploading starts as soon as files are chosen, and a submitted form waits for it to
 /// finish.
-pub fn field(name: &str, label: &str, accept: &str, many: bool) -> Markup {
+pub fn field(name: &str, label: &str, accept: &str, many: bool) -> Html {
     html! {
         div.field {
             label for=(name) { (label) }
@@ -73,7 +73,7 @@ pub fn field(name: &str, label: &str, accept: &str, many: bool) -> Markup {
 ///
 /// `about` distinguishes the button from similar ones for screen readers. `form` is the id of its form, if
 /// the button is outside it.
-pub fn button(name: &str, id: &str, words: &str, about: &str, accept: &str, form: Option<&str>) -> Markup {
+pub fn button(name: &str, id: &str, words: &str, about: &str, accept: &str, form: Option<&str>) -> Html {
     let about = html! { @if !about.is_empty() { span.unseen { ": " (about) } } };
     html! {
         span.choose {

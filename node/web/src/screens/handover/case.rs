@@ -25,7 +25,7 @@ pub fn refused(l: Language, case: &v1::Case) -> Option<&'static str> {
     (refused && case.state() == CaseState::Withdrawn).then_some(l.t("Отказано в приёме", "Not accepted"))
 }
 
-pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
+pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Html {
     if case.state() == CaseState::Draft {
         let outside = case.opened_by.as_ref().is_some_and(|by| by.kind != "operator");
         return html! { @if outside { (application(signed, case)) } };
@@ -42,7 +42,7 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
     }
 }
 
-fn application(signed: &SignedIn, case: &v1::Case) -> Markup {
+fn application(signed: &SignedIn, case: &v1::Case) -> Html {
     let (l, id) = (signed.l, &case.case_id);
     let today = time::today(offset(signed, &case.office)).to_string();
     html! {
@@ -71,7 +71,7 @@ fn application(signed: &SignedIn, case: &v1::Case) -> Markup {
     }
 }
 
-fn set_panel(l: Language, case: &v1::Case, set: &v1::GetDocumentSetResponse, offline: bool) -> Markup {
+fn set_panel(l: Language, case: &v1::Case, set: &v1::GetDocumentSetResponse, offline: bool) -> Html {
     let free = case.state() == CaseState::Accepted
         && set.transfer_id.is_empty()
         && case.location.as_ref().is_none_or(|location| location.transfer_id.is_empty())

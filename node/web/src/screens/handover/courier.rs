@@ -28,7 +28,7 @@ impl Places {
         Ok(Self { offices, titles })
     }
 
-    fn office(&self, code: &str) -> Markup {
+    fn office(&self, code: &str) -> Html {
         html! {
             @match self.offices.iter().find(|office| office.code == code) {
                 Some(office) => { (office.name) br; small { (office.address) } }
@@ -37,7 +37,7 @@ impl Places {
         }
     }
 
-    fn receiver(&self, transfer: &v1::Transfer) -> Markup {
+    fn receiver(&self, transfer: &v1::Transfer) -> Html {
         match transfer.to_office.as_str() {
             "" => html! { (self.titles.authority(&transfer.authority)) },
             office => self.office(office),
@@ -49,7 +49,7 @@ fn awaits_courier(transfer: &v1::Transfer) -> bool {
     transfer.state() == TransferState::Open && transfer.print.is_some()
 }
 
-async fn show(signed: SignedIn) -> PageResult<Markup> {
+async fn show(signed: SignedIn) -> PageResult<Html> {
     let l = signed.l;
     let lists: Vec<_> =
         signed.me.works_in.iter().map(|office| signed.call(unfinished(&office.code))).collect();
@@ -87,7 +87,7 @@ async fn show(signed: SignedIn) -> PageResult<Markup> {
     Ok(page::full(&signed, heading, content))
 }
 
-async fn register(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+async fn register(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
     let l = signed.l;
     let fetch = signed.call(v1::GetTransferRequest { transfer_id: id, read: None });
     let (places, found) = tokio::try_join!(Places::load(&signed), fetch)?;

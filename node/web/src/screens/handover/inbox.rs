@@ -8,7 +8,7 @@ pub fn routes() -> Pages {
 
 /// Renders the status of the documents requested from an applicant: received, overdue or awaited. `today` is
 /// an ISO date.
-pub fn documents_status(l: Language, review: &v1::ApplicationReview, today: &str) -> Markup {
+pub fn documents_status(l: Language, review: &v1::ApplicationReview, today: &str) -> Html {
     html! {
         @if review.papers_came { (Tag::Plain.of(l.t("документы пришли", "papers came"))) }
         @else if review.until.as_str() < today { span.tag.late { (l.t("срок прошёл ", "overdue since ")) (time::day(&review.until)) } }
@@ -16,7 +16,7 @@ pub fn documents_status(l: Language, review: &v1::ApplicationReview, today: &str
     }
 }
 
-async fn show(signed: SignedIn) -> PageResult<Markup> {
+async fn show(signed: SignedIn) -> PageResult<Html> {
     let (l, office) = (signed.l, signed.office()?);
     let titles = Titles::load(&signed).await?;
     let entries = every!(signed.call, ListInboxRequest { office: office.code.clone() }, entries);

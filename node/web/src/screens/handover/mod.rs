@@ -56,7 +56,7 @@ impl ScanOutcome {
         Ok(Self { note: Some(note), ..Self::default() })
     }
 
-    fn render(&self, l: Language) -> Markup {
+    fn render(&self, l: Language) -> Html {
         html! { @if let Some((good, words)) = &self.note {
             div #said { (note(l, *good, words)) @if let Some(scan) = &self.undo { (scan.button(l)) } }
         } }
@@ -94,7 +94,7 @@ fn refusal_text(l: Language, error: &PageError) -> String {
 }
 
 /// Renders the case number field that a barcode scanner types into.
-fn scanner_field(l: Language) -> Markup {
+fn scanner_field(l: Language) -> Html {
     field(Field {
         name: "case",
         label: l.t("Номер дела или штрихкод", "Case number or barcode"),
@@ -116,7 +116,7 @@ struct ReturnForm {
     ready: String,
 }
 
-fn return_form(l: Language, action: &str, scan: &ScanOutcome) -> Markup {
+fn return_form(l: Language, action: &str, scan: &ScanOutcome) -> Html {
     html! {
         form #back.panel.unprinted method="post" action=(action) {
             h2 { (l.t("Пришло из ведомства", "Back from the authority")) }
@@ -220,6 +220,6 @@ fn lacking(l: Language, gaps: &[v1::SetGap]) -> String {
     format!("{} {}", l.t("Не хватает:", "Lacking:"), names.collect::<Vec<_>>().join("; "))
 }
 
-fn case_link(case: &v1::CaseSummary) -> Markup {
+fn case_link(case: &v1::CaseSummary) -> Html {
     html! { a href=(format!("/cases/{}", case.case_id)) { @if case.number.is_empty() { "—" } @else { (labels::number(&case.number)) } } }
 }

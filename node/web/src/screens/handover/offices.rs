@@ -25,7 +25,7 @@ pub fn issuer(ready: &v1::ReadyCase) -> &str {
 }
 
 /// Renders the registers that are on their way here, and the results that must go to other offices.
-pub async fn sections(signed: &SignedIn, names: &Names, under_way: &[v1::Transfer]) -> PageResult<Markup> {
+pub async fn sections(signed: &SignedIn, names: &Names, under_way: &[v1::Transfer]) -> PageResult<Html> {
     if names.len() < 2 || !signed.has_editions() {
         return Ok(html! {});
     }
@@ -109,7 +109,7 @@ pub async fn sections(signed: &SignedIn, names: &Names, under_way: &[v1::Transfe
     })
 }
 
-pub fn receive_form(l: Language, here: &str, scan: &ScanOutcome) -> Markup {
+pub fn receive_form(l: Language, here: &str, scan: &ScanOutcome) -> Html {
     html! {
         form #back.panel.unprinted method="post" action=(format!("{here}/receive")) {
             h2 { (l.t("Приём от курьера", "Receiving from the courier")) }
@@ -123,11 +123,7 @@ pub fn receive_form(l: Language, here: &str, scan: &ScanOutcome) -> Markup {
     }
 }
 
-async fn receive(
-    signed: SignedIn,
-    Path(id): Path<String>,
-    Form(form): Form<ReturnForm>,
-) -> PageResult<Markup> {
+async fn receive(signed: SignedIn, Path(id): Path<String>, Form(form): Form<ReturnForm>) -> PageResult<Html> {
     let (l, ready) = (signed.l, !form.ready.is_empty());
     let request = v1::CheckOffCaseRequest {
         meta: forms::meta(&form.request, 0),

@@ -48,11 +48,11 @@ pub async fn with_inherited(
     Ok(all)
 }
 
-async fn show(signed: SignedIn, Query(work): Query<papers::WorkPage>) -> PageResult<Markup> {
+async fn show(signed: SignedIn, Query(work): Query<papers::WorkPage>) -> PageResult<Html> {
     render_at(&signed, &ScanOutcome::default(), &work.papers).await
 }
 
-async fn back(signed: SignedIn, Form(back): Form<ReturnForm>) -> PageResult<Markup> {
+async fn back(signed: SignedIn, Form(back): Form<ReturnForm>) -> PageResult<Html> {
     render(&signed, &check_off(&signed, "", back).await?).await
 }
 
@@ -73,11 +73,11 @@ pub async fn ready(
     ))
 }
 
-pub async fn render(signed: &SignedIn, outcome: &ScanOutcome) -> PageResult<Markup> {
+pub async fn render(signed: &SignedIn, outcome: &ScanOutcome) -> PageResult<Html> {
     render_at(signed, outcome, "").await
 }
 
-async fn render_at(signed: &SignedIn, outcome: &ScanOutcome, token: &str) -> PageResult<Markup> {
+async fn render_at(signed: &SignedIn, outcome: &ScanOutcome, token: &str) -> PageResult<Html> {
     let (l, office) = (signed.l, &signed.office()?.code);
     let request = unfinished(office);
     let (titles, names, listed) =
@@ -124,12 +124,7 @@ async fn render_at(signed: &SignedIn, outcome: &ScanOutcome, token: &str) -> Pag
 
 /// Renders the number of cases waiting for transfer to each authority. All `cases` must have the same
 /// purpose.
-fn waiting(
-    signed: &SignedIn,
-    titles: &Titles,
-    cases: &[v1::ReadyCase],
-    under_way: &[v1::Transfer],
-) -> Markup {
+fn waiting(signed: &SignedIn, titles: &Titles, cases: &[v1::ReadyCase], under_way: &[v1::Transfer]) -> Html {
     let l = signed.l;
     let Some(purpose) = cases.first().map(|case| case.purpose) else {
         return empty_message(l.t("Таких дел нет", "There are no such cases"));
@@ -173,7 +168,7 @@ fn registers(
     titles: &Titles,
     names: &Names,
     transfers: &[v1::Transfer],
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let (l, offset) = (signed.l, signed.office()?.utc_offset_minutes);
     if transfers.is_empty() {
         return Ok(empty_message(l.t("Таких реестров нет", "There are no such registers")));
@@ -203,7 +198,7 @@ struct PageQuery {
     page: String,
 }
 
-async fn all(signed: SignedIn, Query(query): Query<PageQuery>) -> PageResult<Markup> {
+async fn all(signed: SignedIn, Query(query): Query<PageQuery>) -> PageResult<Html> {
     let l = signed.l;
     let office = signed.office()?.code.clone();
     let request = v1::ListTransfersRequest { office, page_token: query.page, ..Default::default() };

@@ -49,11 +49,11 @@ fn path(transfer: Option<v1::Transfer>) -> String {
     format!("/transfers/{}", transfer.unwrap_or_default().transfer_id)
 }
 
-async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
     render(&signed, &id, &ScanOutcome::default()).await
 }
 
-pub async fn render(signed: &SignedIn, id: &str, outcome: &ScanOutcome) -> PageResult<Markup> {
+pub async fn render(signed: &SignedIn, id: &str, outcome: &ScanOutcome) -> PageResult<Html> {
     let l = signed.l;
     let fetch = signed.call(v1::GetTransferRequest { transfer_id: id.to_owned(), read: None });
     let (titles, answer) = tokio::try_join!(Titles::load(signed), fetch)?;
@@ -107,7 +107,7 @@ pub async fn render(signed: &SignedIn, id: &str, outcome: &ScanOutcome) -> PageR
     Ok(page::full(signed, &heading, content))
 }
 
-fn lines(signed: &SignedIn, transfer: &v1::Transfer, titles: &Titles, here: &str) -> Markup {
+fn lines(signed: &SignedIn, transfer: &v1::Transfer, titles: &Titles, here: &str) -> Html {
     let (l, offset) = (signed.l, offset(signed, &transfer.office));
     let today = time::today(offset).to_string();
     let between = transfer.purpose() == TransferPurpose::Office;
@@ -166,7 +166,7 @@ fn lines(signed: &SignedIn, transfer: &v1::Transfer, titles: &Titles, here: &str
     }
 }
 
-fn offers(l: Language, id: &str, offered: &[v1::ReadyCase], titles: &Titles, here: &str) -> Markup {
+fn offers(l: Language, id: &str, offered: &[v1::ReadyCase], titles: &Titles, here: &str) -> Html {
     let offered = &offered[..offered.len().min(OFFERED_MAX)];
     let complete = offered.iter().filter(|one| one.gaps.is_empty()).filter_map(|one| one.case.as_ref());
     let complete: Vec<_> = complete.map(|case| case.case_id.as_str()).collect();
@@ -201,7 +201,7 @@ fn offers(l: Language, id: &str, offered: &[v1::ReadyCase], titles: &Titles, her
     }
 }
 
-fn to_hand_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Markup {
+fn to_hand_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Html {
     let l = signed.l;
     let printed = transfer.print.is_some();
     let taker = match transfer.purpose() {
@@ -231,7 +231,7 @@ fn to_hand_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Marku
     }
 }
 
-fn handed_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Markup {
+fn handed_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Html {
     let l = signed.l;
     html! {
         @if transfer.handed_over_at.is_some() {
@@ -269,7 +269,7 @@ async fn add_case(signed: &SignedIn, id: &str, fields: &Fields, n: u32, case: &s
     Ok(format!("{number}: {}", line_label(signed.l, line.state()).to_lowercase()))
 }
 
-async fn add(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields>) -> PageResult<Markup> {
+async fn add(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields>) -> PageResult<Html> {
     let done = add_case(&signed, &id, &fields, 0, &fields.case).await;
     // The list's buttons send a case id, which is meaningless in a message.
     let typed = if uuid::Uuid::try_parse(&fields.case).is_ok() {
@@ -280,7 +280,7 @@ async fn add(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields
     render(&signed, &id, &ScanOutcome::of(signed.l, typed, done)?).await
 }
 
-async fn add_all(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields>) -> PageResult<Markup> {
+async fn add_all(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields>) -> PageResult<Html> {
     let l = signed.l;
     let (mut added, mut refused) = (0, None);
     for (n, case) in (1..).zip(fields.cases.split_whitespace().take(OFFERED_MAX)) {
@@ -328,7 +328,7 @@ async fn hand_over(
     Ok(Redirect::to(&path(signed.call(request).await?.transfer)))
 }
 
-async fn back(signed: SignedIn, Path(id): Path<String>, Form(back): Form<ReturnForm>) -> PageResult<Markup> {
+async fn back(signed: SignedIn, Path(id): Path<String>, Form(back): Form<ReturnForm>) -> PageResult<Html> {
     render(&signed, &id, &check_off(&signed, &id, back).await?).await
 }
 

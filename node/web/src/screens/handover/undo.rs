@@ -57,7 +57,7 @@ impl Scan {
         Self { case_id: case_id.to_owned(), arrival, overview: true, ready, ..Self::default() }
     }
 
-    pub fn button(&self, l: Language) -> Markup {
+    pub fn button(&self, l: Language) -> Html {
         let label = match self.arrival {
             true => l.t("Отменить готовность к выдаче", "Undo the readiness"),
             false => l.t("Отменить отметку", "Undo the check-off"),
@@ -146,7 +146,7 @@ async fn revoke(signed: &SignedIn, scan: &Scan, case: &v1::Case) -> PageResult<S
     Ok(format!("{}: {text}", labels::number(&case.number)))
 }
 
-async fn undo(signed: SignedIn, Form(scan): Form<Scan>) -> PageResult<Markup> {
+async fn undo(signed: SignedIn, Form(scan): Form<Scan>) -> PageResult<Html> {
     let case = cases::case(&signed, &scan.case_id).await?;
     let done = revoke(&signed, &scan, &case).await;
     let outcome = ScanOutcome { ready: scan.ready, ..ScanOutcome::of(signed.l, &case.number, done)? };

@@ -21,7 +21,7 @@ const MARGIN_BOTTOM: f64 = 24.0;
 
 /// Renders a bar chart. `title` names the quantity and its unit. `norm` is the value and label of an optional
 /// horizontal target line.
-pub fn bars(title: &str, bars: &[Bar], norm: Option<(f64, &str)>) -> Markup {
+pub fn bars(title: &str, bars: &[Bar], norm: Option<(f64, &str)>) -> Html {
     let top = bars.iter().map(|bar| bar.value).chain(norm.map(|(value, _)| value)).fold(0.0, f64::max);
     let height = |value: f64| if top > 0.0 { value / top * HEIGHT } else { 0.0 };
     let width = bars.len().max(6) * STEP;

@@ -15,7 +15,7 @@ async fn read(signed: &SignedIn, office: &str, day: &str) -> PageResult<Vec<v1::
     ))
 }
 
-pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Html> {
     let l = signed.l;
     let office = office(&signed, &query)?;
     let today = time::today(office.utc_offset_minutes);
@@ -48,7 +48,7 @@ pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResu
     Ok(frame(&signed, office, l.t("Консультации", "Consultations"), content).await)
 }
 
-async fn table(signed: &SignedIn, office: &v1::Office, found: &[v1::Consultation]) -> PageResult<Markup> {
+async fn table(signed: &SignedIn, office: &v1::Office, found: &[v1::Consultation]) -> PageResult<Html> {
     let (l, visit) = (signed.l, &signed.visit);
     let (people, services) = tokio::try_join!(people(visit, &office.code), service_titles(visit))?;
     Ok(html! {

@@ -14,7 +14,7 @@ const DAYS_AHEAD: [i64; 4] = [0, 3, 7, 14];
 /// The maximum number of cases displayed. The page says so if there are more.
 const ROWS_MAX: u32 = 200;
 
-pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Html> {
     let l = signed.l;
     let office = office(&signed, &query)?;
     let today = time::today(office.utc_offset_minutes);
@@ -65,7 +65,7 @@ fn choice(l: Language, days: i64) -> String {
 }
 
 /// Renders the days remaining until a deadline, or by how many days it is overdue.
-fn days_left(l: Language, today: Date, due: &v1::Deadline) -> Markup {
+fn days_left(l: Language, today: Date, due: &v1::Deadline) -> Html {
     let Ok(date) = due.date.parse::<Date>() else { return html! {} };
     let days = (date - today).get_days();
     let count = u64::from(days.unsigned_abs());

@@ -17,7 +17,7 @@ fn request(office: &str) -> v1::ListSignsRequest {
 
 /// Renders the warnings displayed above an office's pages. If `office` is empty, they cover all offices
 /// visible to the user.
-pub async fn top(visit: &Visit, office: &str) -> Markup {
+pub async fn top(visit: &Visit, office: &str) -> Html {
     let found = tokio::time::timeout(LOAD_TIMEOUT, visit.background(request(office))).await;
     let l = visit.l;
     html! {
@@ -32,11 +32,11 @@ pub async fn top(visit: &Visit, office: &str) -> Markup {
 }
 
 /// Renders only the top warnings, which an open page fetches periodically.
-pub async fn fragment(visit: Visit, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
+pub async fn fragment(visit: Visit, Query(query): Query<StatsQuery>) -> PageResult<Html> {
     Ok(first(visit.l, &query.office, &visit.background(request(&query.office)).await?))
 }
 
-fn first(l: Language, office: &str, found: &v1::ListSignsResponse) -> Markup {
+fn first(l: Language, office: &str, found: &v1::ListSignsResponse) -> Html {
     let all = url_with("/head/signs", &[("office", office)]);
     html! {
         @if found.signs.is_empty() { p.calm { (calm(l)) } }
@@ -58,11 +58,11 @@ fn calm(l: Language) -> &'static str {
     )
 }
 
-fn place(warning: &v1::TroubleSign) -> Markup {
+fn place(warning: &v1::TroubleSign) -> Html {
     html! { @if !warning.office_name.is_empty() { " " small { (warning.office_name) } } }
 }
 
-pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Html> {
     let l = signed.l;
     let found = signed.call(request(&query.office)).await?;
     let title = l.t("Признаки проблем", "Signs of trouble");
@@ -85,7 +85,7 @@ pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResu
     Ok(layout(&signed, &query.office, title, html! { (title) }, html! {}, content))
 }
 
-fn cases(signed: &SignedIn, warning: &v1::TroubleSign) -> Markup {
+fn cases(signed: &SignedIn, warning: &v1::TroubleSign) -> Html {
     let l = signed.l;
     let day = match warning.kind() {
         TroubleKind::Deadlines => l.t("Срок", "Due"),

@@ -55,7 +55,7 @@ fn office<'a>(signed: &'a SignedIn, query: &StatsQuery) -> PageResult<&'a v1::Of
 }
 
 /// Wraps content in a statistics page for one office, with a selector for the head's other offices.
-async fn frame(signed: &SignedIn, office: &v1::Office, title: &str, content: Markup) -> Markup {
+async fn frame(signed: &SignedIn, office: &v1::Office, title: &str, content: Html) -> Html {
     let l = signed.l;
     let path = signed.visit.path.split('?').next().unwrap_or_default();
     let offices = signed.me.works_in.iter().map(|own| (own.code.as_str(), own.name.as_str()));
@@ -78,10 +78,10 @@ fn layout(
     signed: &SignedIn,
     office: &str,
     title: &str,
-    heading: Markup,
-    warnings: Markup,
-    content: Markup,
-) -> Markup {
+    heading: Html,
+    warnings: Html,
+    content: Html,
+) -> Html {
     let l = signed.l;
     let own = [
         ("/head", l.t("Сейчас", "Now")),

@@ -17,7 +17,7 @@ pub struct PageQuery {
 }
 
 /// Renders the counts of an office's unfinished cases, or of the whole network's if `office` is empty.
-async fn row(signed: &SignedIn, office: &str, name: &str, phone: &str) -> PageResult<Markup> {
+async fn row(signed: &SignedIn, office: &str, name: &str, phone: &str) -> PageResult<Html> {
     let filter = Some(v1::WorkFilter { office: office.to_owned(), ..Default::default() });
     let request = v1::ListWorkRequest { filter, counts_only: true, ..Default::default() };
     let counts = signed.call(request).await?.counts.unwrap_or_default();
@@ -34,7 +34,7 @@ async fn row(signed: &SignedIn, office: &str, name: &str, phone: &str) -> PageRe
 }
 
 /// `GET /director`.
-pub async fn show(signed: SignedIn, Query(query): Query<PageQuery>) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Query(query): Query<PageQuery>) -> PageResult<Html> {
     let l = signed.l;
     let mut offices = directory::all_offices(&signed).await?.to_vec();
     offices.sort_by(|one, other| one.name.cmp(&other.name));

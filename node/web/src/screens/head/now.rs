@@ -7,7 +7,7 @@ use crate::{
 };
 use okno_client::v1::{DeskState, TicketState};
 
-pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Html> {
     let office = office(&signed, &query)?;
     let now = render(&signed.visit, office).await?;
     let refresh_url = url_with("/head/now", &[("office", &office.code)]);
@@ -17,13 +17,13 @@ pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResu
 
 /// Renders only the page's content, for periodic refresh. It uses background calls, so an idle session still
 /// expires.
-pub async fn fragment(visit: Visit, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
+pub async fn fragment(visit: Visit, Query(query): Query<StatsQuery>) -> PageResult<Html> {
     let office =
         visit.background(v1::GetOfficeRequest { code: query.office, ..Default::default() }).await?.office;
     render(&visit, &office.unwrap_or_default()).await
 }
 
-async fn render(visit: &Visit, office: &v1::Office) -> PageResult<Markup> {
+async fn render(visit: &Visit, office: &v1::Office) -> PageResult<Html> {
     let code = || office.code.clone();
     let day = time::today(office.utc_offset_minutes).to_string();
     let desks = v1::ListDesksRequest { office: code(), ..Default::default() };
@@ -74,7 +74,7 @@ impl Now<'_> {
         time::clock(moment, self.office.utc_offset_minutes)
     }
 
-    fn markup(&self) -> Markup {
+    fn markup(&self) -> Html {
         let l = self.l;
         let late: Vec<&v1::Ticket> = self.waiting.iter().filter(|ticket| self.is_late(ticket)).collect();
         let now = time::now_ms() / 1_000;
@@ -92,7 +92,7 @@ impl Now<'_> {
         }
     }
 
-    fn cards(&self, late: usize) -> Markup {
+    fn cards(&self, late: usize) -> Html {
         let l = self.l;
         let count = |is: fn(&&v1::Desk) -> bool| self.desks.iter().filter(is).count();
         // A window that has lost its workstation calls nobody, so it does not count as open.
@@ -119,7 +119,7 @@ impl Now<'_> {
         }
     }
 
-    fn late(&self, late: &[&v1::Ticket]) -> Markup {
+    fn late(&self, late: &[&v1::Ticket]) -> Html {
         let l = self.l;
         html! {
             table {
@@ -135,7 +135,7 @@ impl Now<'_> {
         }
     }
 
-    fn windows(&self) -> Markup {
+    fn windows(&self) -> Html {
         let l = self.l;
         if self.desks.is_empty() {
             return empty_message(l.t("В офисе нет окон", "The office has no windows"));
@@ -158,7 +158,7 @@ impl Now<'_> {
         }
     }
 
-    fn state(&self, desk: &v1::Desk) -> Markup {
+    fn state(&self, desk: &v1::Desk) -> Html {
         let l = self.l;
         let label = match desk.state() {
             DeskState::Open if desk.ticket.is_none() && !desk.unattended => {
@@ -174,7 +174,7 @@ impl Now<'_> {
         }
     }
 
-    fn officers(&self) -> Markup {
+    fn officers(&self) -> Html {
         let l = self.l;
         // Include officers who are at a window now but have served nobody yet.
         let at_work =
@@ -203,7 +203,7 @@ impl Now<'_> {
     }
 }
 
-fn visitor(l: Language, ticket: &v1::Ticket) -> Markup {
+fn visitor(l: Language, ticket: &v1::Ticket) -> Html {
     let since = if ticket.state() == TicketState::Called { &ticket.called_at } else { &ticket.begun_at };
     html! { strong { (okno_client::tickets::printed(ticket)) } " " (labels::ticket(l, ticket.state()).to_lowercase()) " " (time::running(since.as_ref())) }
 }

@@ -6,7 +6,7 @@ use crate::{prelude::*, screens::office::office_server};
 
 pub(super) const PATH: &str = "/head/machine";
 
-pub(super) async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
+pub(super) async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Html> {
     let (l, office) = (signed.l, office(&signed, &query)?);
     let servers = office_server::of(&signed, &office.code).await?;
     let content = html! {

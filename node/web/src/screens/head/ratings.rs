@@ -19,7 +19,7 @@ fn mean(l: Language, criterion: Option<&v1::CriterionTally>) -> String {
     }
 }
 
-pub async fn show(signed: SignedIn, Query(mut query): Query<StatsQuery>) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Query(mut query): Query<StatsQuery>) -> PageResult<Html> {
     let l = signed.l;
     let office = office(&signed, &query)?;
     if query.period.is_empty() && query.from.is_empty() {

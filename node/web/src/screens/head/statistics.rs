@@ -150,7 +150,7 @@ fn chosen(signed: &SignedIn, office: &v1::Office, query: &StatsQuery) -> PageRes
     })
 }
 
-pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Html> {
     let l = signed.l;
     let office = office(&signed, &query)?;
     let today = time::today(office.utc_offset_minutes);
@@ -171,7 +171,7 @@ pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResu
     Ok(frame(&signed, office, l.t("За период", "Of a period"), content).await)
 }
 
-fn choices(l: Language, office: &v1::Office, query: &StatsQuery) -> Markup {
+fn choices(l: Language, office: &v1::Office, query: &StatsQuery) -> Html {
     let now = period::name(query);
     html! {
         nav.choices.unprinted aria-label=(l.t("Период", "Period")) {
@@ -192,7 +192,7 @@ fn choices(l: Language, office: &v1::Office, query: &StatsQuery) -> Markup {
 }
 
 impl Statistics {
-    fn page(&self, l: Language, office: &v1::Office, today: Date) -> Markup {
+    fn page(&self, l: Language, office: &v1::Office, today: Date) -> Html {
         let Period { from, to } = self.period;
         let file = [("office", office.code.as_str()), ("from", &from.to_string()), ("to", &to.to_string())];
         html! {
@@ -208,7 +208,7 @@ impl Statistics {
         }
     }
 
-    fn markup(&self, l: Language) -> Markup {
+    fn markup(&self, l: Language) -> Html {
         html! {
             dl.cards { @for column in &COLUMNS { div { dt { (column.title(l)) } dd { ((column.value)(l, &self.all)) } } } }
             @if let Some((_, hours)) = self.breakdowns.first() { (self.charts(l, hours)) }
@@ -228,7 +228,7 @@ impl Statistics {
         }
     }
 
-    fn charts(&self, l: Language, hours: &[(String, QueueTally)]) -> Markup {
+    fn charts(&self, l: Language, hours: &[(String, QueueTally)]) -> Html {
         let norm = f64::from(self.norm);
         let visits: Vec<Bar> = hours
             .iter()

@@ -96,7 +96,7 @@ pub fn title(l: Language, service: &v1::ServiceSummary, max: usize) -> Cow<'_, s
 }
 
 /// Renders the button of the service at this position of the list.
-fn choice(l: Language, list: &ServiceList, at: usize) -> Markup {
+fn choice(l: Language, list: &ServiceList, at: usize) -> Html {
     let service = &list.all[at];
     let name = names::title(service, l == Language::English);
     let is_long = name.chars().count() > LARGE_NAME_MAX;
@@ -106,7 +106,7 @@ fn choice(l: Language, list: &ServiceList, at: usize) -> Markup {
 
 /// Renders the hidden "apply" purpose sent with every service. A visitor who finds no service gets a ticket
 /// with this purpose alone.
-fn apply_purpose_field() -> Markup {
+fn apply_purpose_field() -> Html {
     html! { input type="hidden" name="purpose" value=(i32::from(VisitPurpose::Apply)); }
 }
 
@@ -125,7 +125,7 @@ pub async fn to_variants(device: &Device, code: &str) -> Option<Redirect> {
         .then(|| Redirect::to(&url_with("/kiosk/services", &[("group", code)])))
 }
 
-async fn services(device: Device, Query(ask): Query<ChoiceQuery>) -> PageResult<Markup> {
+async fn services(device: Device, Query(ask): Query<ChoiceQuery>) -> PageResult<Html> {
     let l = device.l;
     let (place, list) = tokio::try_join!(KioskOffice::of(&device), names::device_service_list(&device))?;
     let tickets = device.visit.app.demand.of(&device, &place.office.code).await;
@@ -174,7 +174,7 @@ fn question(l: Language) -> &'static str {
     l.t("Какая услуга вам нужна?", "Which service do you need?")
 }
 
-async fn search(device: Device, Query(query): Query<ChoiceQuery>) -> PageResult<Markup> {
+async fn search(device: Device, Query(query): Query<ChoiceQuery>) -> PageResult<Html> {
     let l = device.l;
     let place = KioskOffice::of(&device).await?;
     let content = html! {
@@ -189,11 +189,11 @@ async fn search(device: Device, Query(query): Query<ChoiceQuery>) -> PageResult<
     Ok(screen(l, question(l), "/kiosk/services", content))
 }
 
-async fn found(device: Device, Query(query): Query<ChoiceQuery>) -> PageResult<Markup> {
+async fn found(device: Device, Query(query): Query<ChoiceQuery>) -> PageResult<Html> {
     matches(&device, &query.find).await
 }
 
-async fn matches(device: &Device, typed: &str) -> PageResult<Markup> {
+async fn matches(device: &Device, typed: &str) -> PageResult<Html> {
     let l = device.l;
     if typed.trim().is_empty() {
         return Ok(html! {});

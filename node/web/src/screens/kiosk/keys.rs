@@ -3,7 +3,7 @@
 
 use crate::prelude::*;
 
-pub fn letters(l: Language) -> Markup {
+pub fn letters(l: Language) -> Html {
     let rows = match l {
         Language::Russian => ["йцукенгшщзхъ", "фывапролджэ", "ячсмитьбю"],
         Language::English => ["qwertyuiop", "asdfghjkl", "zxcvbnm"],
@@ -22,7 +22,7 @@ pub fn letters(l: Language) -> Markup {
 }
 
 /// Renders a numeric keypad whose last key submits the form.
-pub fn digits(l: Language) -> Markup {
+pub fn digits(l: Language) -> Html {
     html! {
         div.keys.digits {
             @for digit in 1..=9 { button type="button" data-type=(digit) { (digit) } }
@@ -33,6 +33,6 @@ pub fn digits(l: Language) -> Markup {
     }
 }
 
-fn erase(l: Language) -> Markup {
+fn erase(l: Language) -> Html {
     html! { button type="button" data-type="" aria-label=(l.t("Стереть", "Erase")) { "⌫" } }
 }

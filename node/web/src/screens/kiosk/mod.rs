@@ -55,7 +55,7 @@ impl KioskOffice {
 
     /// Wraps content in a form whose buttons issue a ticket, either directly or after asking for a priority
     /// category.
-    fn form(&self, content: Markup) -> Markup {
+    fn form(&self, content: Html) -> Html {
         let has_categories = !self.categories().is_empty();
         html! {
             @if has_categories {
@@ -80,7 +80,7 @@ fn office(device: &Device) -> PageResult<&v1::Office> {
 
 /// Renders a kiosk screen: a question, its choices and the navigation buttons. `back` is the URL of the
 /// previous screen.
-fn screen(l: Language, question: &str, back: &str, content: Markup) -> Markup {
+fn screen(l: Language, question: &str, back: &str, content: Html) -> Html {
     let content = html! {
         h1 { (question) }
         (content)
@@ -92,7 +92,7 @@ fn screen(l: Language, question: &str, back: &str, content: Markup) -> Markup {
     frame(l, question, content)
 }
 
-fn frame(l: Language, title: &str, content: Markup) -> Markup {
+fn frame(l: Language, title: &str, content: Html) -> Html {
     let lost = l.t(
         "Нет связи с системой. Подождите немного или подойдите к сотруднику.",
         "The system cannot be reached. Wait a little, or ask the staff.",
@@ -106,11 +106,11 @@ fn frame(l: Language, title: &str, content: Markup) -> Markup {
 }
 
 /// Renders the content of a touch button: a large label and a smaller explanation.
-fn tile(text: &str, more: &str) -> Markup {
+fn tile(text: &str, more: &str) -> Html {
     html! { strong { (text) } @if !more.is_empty() { small { (more) } } }
 }
 
-async fn begin(device: Device) -> PageResult<Markup> {
+async fn begin(device: Device) -> PageResult<Html> {
     let l = device.l;
     let place = KioskOffice::of(&device).await?;
     if !hours::is_open(&place.open_days, time::now(place.office.utc_offset_minutes)) {
@@ -184,7 +184,7 @@ fn prints(device: &Device) -> bool {
     device.visit.setup != "paper=no"
 }
 
-async fn setup(device: Device) -> Markup {
+async fn setup(device: Device) -> Html {
     let l = device.l;
     let title = l.t("Печатать талоны?", "Print tickets?");
     let content = html! {
@@ -214,7 +214,7 @@ async fn general_guide(device: &Device) -> v1::Guide {
     device.call(v1::GetGuideRequest::default()).await.ok().and_then(|found| found.guide).unwrap_or_default()
 }
 
-async fn questions(device: Device) -> Markup {
+async fn questions(device: Device) -> Html {
     let (l, guide) = (device.l, general_guide(&device).await);
     screen(
         l,

@@ -20,13 +20,13 @@ pub fn routes() -> Pages {
         .route("/kiosk/mark/give", ANYONE, post(give))
 }
 
-async fn begin(device: Device) -> Markup {
+async fn begin(device: Device) -> Html {
     number(device.l, "")
 }
 
 /// Renders the case number screen, with an optional refusal message. The field is always empty and focused,
 /// because a scanner just types the digits and presses Enter.
-fn number(l: Language, refusal: &str) -> Markup {
+fn number(l: Language, refusal: &str) -> Html {
     let content = html! {
         @if !refusal.is_empty() { div #trouble role="alert" { p { (refusal) } } }
         form.code.long method="post" action=(PATH) {
@@ -39,7 +39,7 @@ fn number(l: Language, refusal: &str) -> Markup {
 }
 
 /// Renders the screen that asks for the receipt's code, with an optional refusal message.
-fn code(l: Language, number: &str, refusal: &str) -> Markup {
+fn code(l: Language, number: &str, refusal: &str) -> Html {
     let content = html! {
         @if !refusal.is_empty() { div #trouble role="alert" { p { (refusal) } } }
         form.code.long method="post" action=(PATH) {
@@ -60,7 +60,7 @@ const fn offline_message(l: Language) -> &'static str {
     )
 }
 
-async fn show_questions(device: Device, Form(sent): Form<RatingForm>) -> PageResult<Markup> {
+async fn show_questions(device: Device, Form(sent): Form<RatingForm>) -> PageResult<Html> {
     let l = device.l;
     // A slip is caught here, because each wrong code uses up one of a few attempts.
     if !sent.code.is_empty() && sent.code.chars().filter(char::is_ascii_digit).count() != CODE_DIGITS {
@@ -92,7 +92,7 @@ async fn show_questions(device: Device, Form(sent): Form<RatingForm>) -> PageRes
     Ok(screen(l, l.t("Оцените услугу", "Rate the service"), PATH, content))
 }
 
-async fn phone(device: Device, Form(sent): Form<RatingForm>) -> Markup {
+async fn phone(device: Device, Form(sent): Form<RatingForm>) -> Html {
     let l = device.l;
     let content = html! {
         form.code method="post" action="/kiosk/mark/give" {
@@ -115,7 +115,7 @@ async fn phone(device: Device, Form(sent): Form<RatingForm>) -> Markup {
     )
 }
 
-async fn give(device: Device, Form(form): Form<RatingForm>) -> PageResult<Markup> {
+async fn give(device: Device, Form(form): Form<RatingForm>) -> PageResult<Html> {
     let l = device.l;
     match device.call(form.give()).await {
         Err(error) if error.needs_link() => return Ok(number(l, offline_message(l))),

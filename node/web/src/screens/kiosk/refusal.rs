@@ -33,7 +33,7 @@ pub fn address(error: &PageError) -> Option<String> {
     Some(format!("/kiosk/sorry?{query}"))
 }
 
-pub async fn show(device: Device, Query(query): Query<RefusalQuery>) -> PageResult<Markup> {
+pub async fn show(device: Device, Query(query): Query<RefusalQuery>) -> PageResult<Html> {
     let l = device.l;
     let (title, advice) = match (query.reason.as_str(), query.detail.as_str()) {
         (reason::OFFICE_CLOSED, _) => return Ok(closed(l, &KioskOffice::of(&device).await?)),
@@ -94,7 +94,7 @@ pub async fn show(device: Device, Query(query): Query<RefusalQuery>) -> PageResu
 }
 
 /// Renders the "office closed" screen, which reloads every minute to detect the opening.
-pub fn closed(l: Language, place: &KioskOffice) -> Markup {
+pub fn closed(l: Language, place: &KioskOffice) -> Html {
     let now = time::now(place.office.utc_offset_minutes);
     let title = l.t("Сейчас приёма нет", "We are closed now");
     let content = html! {

@@ -25,7 +25,7 @@ struct Receipt {
 }
 
 /// Renders the button that issues a ticket instead.
-fn ticket(place: &KioskOffice, purpose: VisitPurpose, words: &str) -> Markup {
+fn ticket(place: &KioskOffice, purpose: VisitPurpose, words: &str) -> Html {
     place.form(html! { p.instead { button.second name="purpose" value=(i32::from(purpose)) { (words) } } })
 }
 
@@ -34,7 +34,7 @@ const fn ask_staff(l: Language) -> &'static str {
 }
 
 /// Renders the screen that asks for the case number or, once `number` is known, for the code.
-async fn ask(device: &Device, number: Option<&str>, refusal: &str) -> PageResult<Markup> {
+async fn ask(device: &Device, number: Option<&str>, refusal: &str) -> PageResult<Html> {
     let l = device.l;
     let place = KioskOffice::of(device).await?;
     let (name, question, label) = match number {
@@ -68,11 +68,11 @@ async fn ask(device: &Device, number: Option<&str>, refusal: &str) -> PageResult
     Ok(screen(l, question, if number.is_some() { PATH } else { "/kiosk" }, content))
 }
 
-async fn begin(device: Device) -> PageResult<Markup> {
+async fn begin(device: Device) -> PageResult<Html> {
     ask(&device, None, "").await
 }
 
-async fn show(device: Device, Form(Receipt { number, code }): Form<Receipt>) -> PageResult<Markup> {
+async fn show(device: Device, Form(Receipt { number, code }): Form<Receipt>) -> PageResult<Html> {
     let l = device.l;
     // A slip is caught here, because each wrong receipt uses up one of a few attempts.
     let slips = check_digits(l, &number, code.as_deref().unwrap_or_default()).err().map(|error| error.fields);

@@ -14,7 +14,6 @@ use crate::{
     },
     visit::Device,
 };
-use maud::PreEscaped;
 use okno_client::v1::TicketState;
 use qrcode::{QrCode, render::svg};
 use serde::Serialize;
@@ -52,7 +51,7 @@ async fn take(device: Device, Form(take): Form<TicketForm>) -> PageResult {
     redirect_to_outcome(answer.map(|answer| (answer.ticket, answer.ahead)))
 }
 
-async fn booking(device: Device) -> Markup {
+async fn booking(device: Device) -> Html {
     let l = device.l;
     let question = l.t("Введите код записи", "Type the code of your appointment");
     let content = html! {
@@ -196,7 +195,7 @@ async fn given(device: Device, Query(given): Query<TicketQuery>) -> PageResult {
 
 /// Renders the ticket on screen, since the printer may be out of paper. With `paper` it also renders the
 /// printable sheet. If that sheet is unavailable, the on-screen version is printed.
-async fn slip(device: &Device, ticket: &v1::Ticket, ahead: Option<u32>, paper: bool) -> PageResult<Markup> {
+async fn slip(device: &Device, ticket: &v1::Ticket, ahead: Option<u32>, paper: bool) -> PageResult<Html> {
     let l = device.l;
     let office = office(device)?;
     let service = match ticket.service.as_str() {
@@ -249,9 +248,9 @@ async fn slip(device: &Device, ticket: &v1::Ticket, ahead: Option<u32>, paper: b
     })
 }
 
-fn qr_code(address: &str) -> Option<Markup> {
+fn qr_code(address: &str) -> Option<Html> {
     let code = QrCode::new(address).ok().filter(|_| !address.is_empty())?;
     let picture = code.render::<svg::Color<'_>>().min_dimensions(160, 160).build();
     // The renderer emits only numbers and colours, so its output needs no escaping. HTML has no XML declaration.
-    Some(PreEscaped(picture[picture.find("<svg")?..].to_owned()))
+    Some(Html::from_already_escaped(picture[picture.find("<svg")?..].to_owned()))
 }

@@ -50,7 +50,7 @@ pub fn mode_named(name: &str) -> Option<Mode> {
 }
 
 /// Renders the fields of an upload that every import of a table has.
-pub fn upload_fields(l: Language) -> Markup {
+pub fn upload_fields(l: Language) -> Html {
     let modes = [
         ("import", l.t("Перенести", "Import")),
         ("replace", l.t("Заменить перенесённое раньше", "Replace what was imported before")),
@@ -65,7 +65,7 @@ pub fn upload_fields(l: Language) -> Markup {
     }
 }
 
-pub fn question(l: Language) -> Markup {
+pub fn question(l: Language) -> Html {
     let ru = "Некоторые столбцы поняты не наверняка. Проверьте соответствия ниже и примените их";
     crate::ui::parts::note(
         l,
@@ -82,7 +82,7 @@ pub fn download(reading: &Reading, given: &Mapping) -> Response {
     (headers, reading.mapping(given).to_toml()).into_response()
 }
 
-pub fn preview(l: Language, reading: &Reading) -> Markup {
+pub fn preview(l: Language, reading: &Reading) -> Html {
     html! {
         @if !reading.preview.is_empty() {
             h2 { (l.t("Так будут записаны первые строки", "The first rows as they will be stored")) }
@@ -94,7 +94,7 @@ pub fn preview(l: Language, reading: &Reading) -> Markup {
 }
 
 /// Renders a form that posts to `path`, where the mapping can also be downloaded.
-pub fn form(l: Language, path: &str, reading: &Reading, given: &Mapping) -> Markup {
+pub fn form(l: Language, path: &str, reading: &Reading, given: &Mapping) -> Html {
     let values = values(reading, given);
     html! {
         @if !reading.columns.is_empty() {

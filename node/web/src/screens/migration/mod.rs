@@ -35,7 +35,7 @@ fn job_path(id: &str) -> String {
     format!("/migration/jobs/{id}")
 }
 
-async fn start(signed: SignedIn) -> PageResult<Markup> {
+async fn start(signed: SignedIn) -> PageResult<Html> {
     Ok(view::start(&signed))
 }
 
@@ -117,7 +117,7 @@ async fn show(
     signed: SignedIn,
     Extension(jobs): Extension<Arc<Jobs>>,
     Path(id): Path<String>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     Ok(view::job(&signed, &job_path(&id), &jobs.find(&signed, &id)?))
 }
 
@@ -125,7 +125,7 @@ async fn progress(
     signed: SignedIn,
     Extension(jobs): Extension<Arc<Jobs>>,
     Path(id): Path<String>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     Ok(view::progress(signed.l, &jobs.find(&signed, &id)?.progress()))
 }
 

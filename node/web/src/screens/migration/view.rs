@@ -14,7 +14,7 @@ use okno_import::{
 const FINDINGS_SHOWN: usize = 50;
 const PLACES_SHOWN: usize = 5;
 
-pub fn start(signed: &SignedIn) -> Markup {
+pub fn start(signed: &SignedIn) -> Html {
     let l = signed.l;
     let title = l.t("Перенос данных", "Migration");
     let tables = Table::ALL.map(|table| (table, table.title().of(l == Language::English).to_owned()));
@@ -55,7 +55,7 @@ pub fn start(signed: &SignedIn) -> Markup {
     page::full(signed, title, content)
 }
 
-pub fn progress(l: Language, now: &Progress) -> Markup {
+pub fn progress(l: Language, now: &Progress) -> Html {
     match now {
         Progress::Running { done, all } => html! {
             p data-awaited { label { (l.t("Обработано строк: ", "Rows done: ")) (done) (l.t(" из ", " of ")) (all) " " progress value=(done) max=(all) {} } }
@@ -64,7 +64,7 @@ pub fn progress(l: Language, now: &Progress) -> Markup {
     }
 }
 
-pub fn job(signed: &SignedIn, path: &str, job: &Job) -> Markup {
+pub fn job(signed: &SignedIn, path: &str, job: &Job) -> Html {
     let (l, now) = (signed.l, job.progress());
     let title = match (&now, job.dry_run) {
         (Progress::Running { .. }, true) => l.t("Идёт проверка", "Checking"),
@@ -93,7 +93,7 @@ pub fn job(signed: &SignedIn, path: &str, job: &Job) -> Markup {
     page::full(signed, title, content)
 }
 
-fn report(l: Language, path: &str, job: &Job, report: &Report) -> Markup {
+fn report(l: Language, path: &str, job: &Job, report: &Report) -> Html {
     let english = l == Language::English;
     let changes = report.count(Fate::Created) + report.count(Fate::Changed) + report.count(Fate::TakenBack);
     let (asks, undoes) =

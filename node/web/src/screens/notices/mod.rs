@@ -44,7 +44,7 @@ fn looks_mobile(phone: &str) -> bool {
 
 /// Renders the notice options for the reception's final form. Nothing is preselected, because the applicant
 /// must opt in.
-pub async fn offer(signed: &SignedIn, applicant: &Fields) -> PageResult<Markup> {
+pub async fn offer(signed: &SignedIn, applicant: &Fields) -> PageResult<Html> {
     let l = signed.l;
     let channels = match default_if_unsupported(signed.call(v1::GetNoticeRulesRequest::default()).await) {
         Err(error) if error.needs_link() => return Ok(offline_placeholder(l)),
@@ -85,7 +85,7 @@ pub async fn offer(signed: &SignedIn, applicant: &Fields) -> PageResult<Markup> 
 }
 
 /// Renders the placeholder that replaces [`offer`] while the office is offline.
-fn offline_placeholder(l: Language) -> Markup {
+fn offline_placeholder(l: Language) -> Html {
     html! { p.waits #notify { (l.t(
         "Уведомления заявителю можно будет выбрать в деле, когда появится связь.",
         "Notices to the applicant can be chosen in the case when the line is back.",
@@ -125,7 +125,7 @@ pub async fn load(signed: &SignedIn, case: &str) -> PageResult<v1::ListCaseNotic
     )
 }
 
-pub fn section(l: Language, case: &v1::Case, listing: &v1::ListCaseNoticesResponse, offset: i32) -> Markup {
+pub fn section(l: Language, case: &v1::Case, listing: &v1::ListCaseNoticesResponse, offset: i32) -> Html {
     let (choice, further) =
         (listing.choice.clone().unwrap_or_default(), listing.choices.get(1..).unwrap_or_default());
     let party_of =
@@ -163,7 +163,7 @@ pub fn section(l: Language, case: &v1::Case, listing: &v1::ListCaseNoticesRespon
     }
 }
 
-fn row(l: Language, notice: &v1::CaseNotice, offset: i32) -> Markup {
+fn row(l: Language, notice: &v1::CaseNotice, offset: i32) -> Html {
     let (class, status) = labels::status(l, notice);
     html! {
         tr data-state=(notice.state) data-way=(notice.way) {
@@ -193,7 +193,7 @@ fn form(
     position: Option<usize>,
     choice: &v1::NoticeChoice,
     channels: &[String],
-) -> Markup {
+) -> Html {
     let party = position.and_then(|at| case.parties.get(at));
     let suffix = party.map(|party| format!("-{}", party.party_id)).unwrap_or_default();
     let known = case.applicants.get(position.unwrap_or(0)).map(people::write).unwrap_or_default();

@@ -23,7 +23,7 @@ const NUMBERS_LOW: u64 = 300;
 #[derive(Default)]
 pub struct LinkBanner {
     /// The banner's HTML, which is the content of `#line`.
-    pub markup: Markup,
+    pub markup: Html,
     /// The text announced to screen readers when it changes. It is empty during normal operation.
     pub announcement: &'static str,
     /// The number of the office's open tasks.
@@ -65,7 +65,7 @@ impl LinkBanner {
     }
 
     /// Renders the content of `#task-count`. The surrounding link is hidden while this is empty.
-    pub fn count(&self) -> Markup {
+    pub fn count(&self) -> Html {
         html! { @if self.tasks > 0 { (self.tasks) } }
     }
 }
@@ -145,7 +145,7 @@ fn on_office_server(l: Language, status: &OfficeStatus, offset: Option<i32>) -> 
 }
 
 /// Renders the warning about the server's clock. `now` is the date and time that it puts on papers.
-fn clock(l: Language, status: &OfficeStatus, now: Option<String>) -> Markup {
+fn clock(l: Language, status: &OfficeStatus, now: Option<String>) -> Html {
     let (what, advice) = match status.clock {
         OfficeClock::Right => return html! {},
         // With the link, the cluster confirms the time in a moment.

@@ -22,7 +22,7 @@ pub fn stage(l: Language, stage: MachineStage) -> &'static str {
 }
 
 /// Renders a short status of the office's newest server, such as "connected" or offline since a given time.
-pub fn state(l: Language, servers: &v1::OfficeMachines, offset: i32) -> Markup {
+pub fn state(l: Language, servers: &v1::OfficeMachines, offset: i32) -> Html {
     let newest = servers.machines.first().map_or(MachineStage::Unspecified, v1::OfficeMachine::stage);
     html! {
         @if newest == MachineStage::InCharge && servers.alone_since.is_some() {
@@ -31,7 +31,7 @@ pub fn state(l: Language, servers: &v1::OfficeMachines, offset: i32) -> Markup {
     }
 }
 
-pub fn facts(l: Language, servers: &v1::OfficeMachines, offset: i32) -> Markup {
+pub fn facts(l: Language, servers: &v1::OfficeMachines, offset: i32) -> Html {
     html! {
         dl {
             dt { (l.t("Состояние", "State")) } dd #machine-state { (state(l, servers, offset)) }
@@ -46,7 +46,7 @@ pub fn facts(l: Language, servers: &v1::OfficeMachines, offset: i32) -> Markup {
 
 /// Renders a collapsed form for a dangerous action. When expanded, it shows the consequences and a
 /// confirmation button.
-pub fn confirm_form(summary: &str, consequence: &str, action: &str, button: &str, fields: Markup) -> Markup {
+pub fn confirm_form(summary: &str, consequence: &str, action: &str, button: &str, fields: Html) -> Html {
     html! {
         details.unprinted {
             summary { (summary) }
@@ -56,7 +56,7 @@ pub fn confirm_form(summary: &str, consequence: &str, action: &str, button: &str
 }
 
 /// Renders the form that retires an office's server, or nothing if there is no server to retire.
-pub fn retire_form(l: Language, servers: &v1::OfficeMachines) -> Markup {
+pub fn retire_form(l: Language, servers: &v1::OfficeMachines) -> Html {
     if servers.machines.iter().all(|server| server.stage() == MachineStage::GivenUp) {
         return html! {};
     }

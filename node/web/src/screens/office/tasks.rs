@@ -8,7 +8,7 @@ use okno_application::limits::NOTE_MAX;
 pub const PATH: &str = "/tasks";
 const PAGE_SIZE: u32 = 20;
 
-pub(super) async fn show(signed: SignedIn, Query(query): Query<TasksQuery>) -> PageResult<Markup> {
+pub(super) async fn show(signed: SignedIn, Query(query): Query<TasksQuery>) -> PageResult<Html> {
     let (l, office) = (signed.l, office(&signed, &query.office)?);
     let code = office.code.clone();
     // Request one extra task to learn whether there is a next page.
@@ -36,7 +36,7 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<TasksQuery>) -> P
     Ok(page::full(&signed, title, content))
 }
 
-fn card(l: Language, office: &v1::Office, task: &v1::OfficeTask) -> Markup {
+fn card(l: Language, office: &v1::Office, task: &v1::OfficeTask) -> Html {
     let side =
         |title: &str, lines: &[String]| html! { div { h3 { (title) } @for line in lines { p { (line) } } } };
     let id = format!("note-{}", task.number);

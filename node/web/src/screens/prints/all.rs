@@ -11,7 +11,7 @@ pub fn routes() -> Pages {
 }
 
 /// Renders the button, with the key F7, that prints an accepted case's receipt, application and consents.
-pub fn print_all_button(l: Language, case: &str) -> Markup {
+pub fn print_all_button(l: Language, case: &str) -> Html {
     html! {
         form.act method="get" action=(format!("/cases/{case}/print/all")) {
             input type="hidden" name="print" value="1";
@@ -23,7 +23,7 @@ pub fn print_all_button(l: Language, case: &str) -> Markup {
 }
 
 /// Joins sheets into one print job, and their warnings into one list.
-fn joined(all: Vec<(String, Markup)>) -> (String, Markup) {
+fn joined(all: Vec<(String, Html)>) -> (String, Html) {
     let (mut sheets, mut notes) = (String::from("<!DOCTYPE html>\n<html lang=\"ru\">"), Vec::new());
     // Firefox prints an empty page for a break before the first form, or after an official blank's own break.
     let mut before = "auto";
@@ -36,7 +36,7 @@ fn joined(all: Vec<(String, Markup)>) -> (String, Markup) {
     (sheets, html! { @for note in notes { (note) } })
 }
 
-async fn sheets_of(signed: &SignedIn, cases: &[String], forms: &[&str]) -> PageResult<Vec<(String, Markup)>> {
+async fn sheets_of(signed: &SignedIn, cases: &[String], forms: &[&str]) -> PageResult<Vec<(String, Html)>> {
     let mut sheets = Vec::new();
     for case in cases {
         for form in forms {
@@ -47,7 +47,7 @@ async fn sheets_of(signed: &SignedIn, cases: &[String], forms: &[&str]) -> PageR
 }
 
 /// Returns the forms of a reception's cases as one print job, with their warnings. A batch needs one consent.
-pub async fn together(signed: &SignedIn, cases: &[String], forms: &[&str]) -> PageResult<(String, Markup)> {
+pub async fn together(signed: &SignedIn, cases: &[String], forms: &[&str]) -> PageResult<(String, Html)> {
     let mut sheets = Vec::new();
     for form in forms {
         sheets
@@ -57,7 +57,7 @@ pub async fn together(signed: &SignedIn, cases: &[String], forms: &[&str]) -> Pa
 }
 
 /// Returns a case's receipt. With `for_all`, it is repeated so that each party and the centre get one.
-pub async fn receipts(signed: &SignedIn, case: &v1::Case, for_all: bool) -> PageResult<(String, Markup)> {
+pub async fn receipts(signed: &SignedIn, case: &v1::Case, for_all: bool) -> PageResult<(String, Html)> {
     let (sheet, notes) = stored(signed, &case.case_id, "receipt").await?;
     Ok((if for_all { joined(vec![(sheet, html! {}); case.applicants.len() + 1]).0 } else { sheet }, notes))
 }
@@ -66,7 +66,7 @@ async fn print_all(
     signed: SignedIn,
     Path(id): Path<String>,
     Query(mut query): Query<PrintQuery>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     // A complex request has one receipt, and the other forms for each case.
     let (receipt, cases) = match complex::of(&signed, &id).await? {
         Some(request) => (

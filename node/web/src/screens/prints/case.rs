@@ -35,13 +35,13 @@ fn name(l: Language, form: &str) -> &str {
 
 /// Renders the case's latest stored sheet of this form. A new one is created only if there is none or the
 /// applicants were corrected since, so reloading the page changes nothing.
-pub async fn stored_sheet(signed: &SignedIn, case: &str, form: &str, print: bool) -> PageResult<Markup> {
+pub async fn stored_sheet(signed: &SignedIn, case: &str, form: &str, print: bool) -> PageResult<Html> {
     let (html, notes) = stored(signed, case, form).await?;
     Ok(html! { (notes) (sheet(signed.l, &html, print)) })
 }
 
 /// Returns the HTML of the sheet that [`stored_sheet`] shows, and the warnings about it.
-pub(super) async fn stored(signed: &SignedIn, case: &str, form: &str) -> PageResult<(String, Markup)> {
+pub(super) async fn stored(signed: &SignedIn, case: &str, form: &str) -> PageResult<(String, Html)> {
     let l = signed.l;
     let request = v1::PrintCaseFormRequest {
         case_id: case.to_owned(),
@@ -65,7 +65,7 @@ pub(super) async fn stored(signed: &SignedIn, case: &str, form: &str) -> PageRes
 }
 
 /// Renders the warning that the plain application replaces the official blank.
-pub(super) fn blank_missing(l: Language) -> Markup {
+pub(super) fn blank_missing(l: Language) -> Html {
     let text = l.t(
         "Бланка ведомства нет на сервере офиса, поэтому заявление составлено в общей форме. Когда появится связь, его можно напечатать на бланке.",
         "The office's server does not have the authority's blank, so this is the plain application. It can be printed on the blank when the line is back.",
@@ -103,7 +103,7 @@ fn due(case: &v1::Case) -> impl Iterator<Item = &'static str> {
 
 /// Renders buttons for the forms that a visitor signs along with the receipt. Each returns to the receipt
 /// after printing.
-pub fn beside_receipt(l: Language, case: &str) -> Markup {
+pub fn beside_receipt(l: Language, case: &str) -> Html {
     let buttons = [
         ("application", l.t("Напечатать заявление", "Print the application")),
         ("consent", l.t("Напечатать согласие", "Print the consent")),
@@ -124,7 +124,7 @@ pub fn section(
     prints: &[v1::CasePrint],
     people: &BTreeMap<String, String>,
     offset: i32,
-) -> Markup {
+) -> Html {
     let page = format!("/cases/{}", case.case_id);
     let titles: Vec<_> = prints
         .iter()

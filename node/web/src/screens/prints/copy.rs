@@ -24,7 +24,7 @@ struct CopyForm {
 /// Lists the electronic documents received for a case, most likely first, as pairs of form value and label.
 /// Documents that the applicant submitted at the window are excluded, because they are on paper. It also returns
 /// notes on what a paper copy of them would not show.
-async fn originals(signed: &SignedIn, case: &v1::Case) -> PageResult<(Vec<(String, String)>, Markup)> {
+async fn originals(signed: &SignedIn, case: &v1::Case) -> PageResult<(Vec<(String, String)>, Html)> {
     let (l, case_id) = (signed.l, case.case_id.clone());
     let (scans, exchanges) = tokio::try_join!(
         signed.call(v1::ListScansRequest { case_id: case_id.clone(), ..Default::default() }),
@@ -70,7 +70,7 @@ async fn originals(signed: &SignedIn, case: &v1::Case) -> PageResult<(Vec<(Strin
     Ok((found, notes::extras(signed, &all_files).await))
 }
 
-async fn show(signed: SignedIn, Path(id): Path<String>, Query(told): Query<CopyForm>) -> PageResult<Markup> {
+async fn show(signed: SignedIn, Path(id): Path<String>, Query(told): Query<CopyForm>) -> PageResult<Html> {
     let l = signed.l;
     let case =
         signed.call(v1::GetCaseRequest { case_id: id.clone(), read: None }).await?.case.unwrap_or_default();

@@ -28,7 +28,7 @@ pub fn routes() -> Pages {
 }
 
 /// Renders a sheet as it will be printed. If `print` is set, it prints as soon as the page opens.
-pub fn sheet(l: Language, html: &str, print: bool) -> Markup {
+pub fn sheet(l: Language, html: &str, print: bool) -> Html {
     html! {
         p.note.unprinted #sheet-broken hidden role="alert" {
             (l.t("Не все страницы загрузились, печатать нельзя. Обновите страницу.", "Not all pages have loaded: it cannot be printed. Reload the page."))
@@ -45,7 +45,7 @@ pub fn sheet(l: Language, html: &str, print: bool) -> Markup {
 }
 
 /// Renders the button that prints the page's sheet.
-pub fn button(label: &str) -> Markup {
+pub fn button(label: &str) -> Html {
     html! { button type="button" data-print-now data-key="F9" autofocus { (label) " " kbd { "F9" } } }
 }
 
@@ -60,13 +60,7 @@ fn local_path(path: &str) -> Option<&str> {
     (plain && path.starts_with('/') && !path.starts_with("//")).then_some(path)
 }
 
-pub(super) fn printed(
-    signed: &SignedIn,
-    title: &str,
-    html: &str,
-    notes: Markup,
-    query: &PrintQuery,
-) -> Markup {
+pub(super) fn printed(signed: &SignedIn, title: &str, html: &str, notes: Html, query: &PrintQuery) -> Html {
     let l = signed.l;
     let content = html! {
         h1.unseen { (title) }
@@ -97,13 +91,13 @@ async fn show_stored(
     signed: SignedIn,
     Path(file): Path<String>,
     Query(query): Query<PrintQuery>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let html = signed.call(v1::GetSheetRequest { file, read: None }).await?.sheet;
     let notes = html! { @if query.blank_missing { (case::blank_missing(signed.l)) } };
     Ok(printed(&signed, signed.l.t("Печать бланка", "Printing a form"), &html, notes, &query))
 }
 
-async fn consultation(signed: SignedIn, Query(query): Query<PrintQuery>) -> PageResult<Markup> {
+async fn consultation(signed: SignedIn, Query(query): Query<PrintQuery>) -> PageResult<Html> {
     let request = v1::RenderConsultationRequest {
         office: signed.office()?.code.clone(),
         service: query.service.clone(),

@@ -20,14 +20,14 @@ fn selection(query: &Posted) -> v1::ListErasuresRequest {
 }
 
 /// Renders the links to the two documents for the erased records that `selection` names.
-pub(super) fn links(l: Language, selection: &[(&str, &str)]) -> Markup {
+pub(super) fn links(l: Language, selection: &[(&str, &str)]) -> Html {
     html! { p {
         a.button.second #act href=(url_with("/privacy/erased/act", selection)) { (l.t("Составить акт об уничтожении", "Draw up the act of destruction")) } " "
         a.button.second #extract href=(url_with("/privacy/erased/extract", selection)) { (l.t("Выгрузить журнал", "Export the log")) }
     } }
 }
 
-pub(super) async fn list(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub(super) async fn list(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let (from, to) = (query.text("from"), query.text("to"));
     let period = [("from", from.as_str()), ("to", to.as_str())];
@@ -73,12 +73,12 @@ async fn sheets(signed: &SignedIn, query: &Posted) -> PageResult<v1::ListErasure
     }
 }
 
-pub(super) async fn act(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub(super) async fn act(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let sheet = sheets(&signed, &query).await?.act;
     printable(&signed, signed.l.t("Акт об уничтожении", "Act of destruction"), &sheet, PATH).await
 }
 
-pub(super) async fn extract(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub(super) async fn extract(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let sheet = sheets(&signed, &query).await?.log_extract;
     printable(&signed, signed.l.t("Выгрузка из журнала", "Log extract"), &sheet, PATH).await
 }

@@ -47,7 +47,7 @@ async fn enter(signed: &SignedIn) -> PageResult<i32> {
 }
 
 /// Renders a page under the tab at `path`. An empty `title` stands for the tab's.
-fn frame(signed: &SignedIn, path: &str, title: &str, content: Markup) -> Markup {
+fn frame(signed: &SignedIn, path: &str, title: &str, content: Html) -> Html {
     let l = signed.l;
     let tab = TABS.iter().find(|tab| tab.0 == path && title.is_empty());
     let title = tab.map_or(title, |(_, russian, english)| l.t(russian, english));
@@ -62,7 +62,7 @@ fn frame(signed: &SignedIn, path: &str, title: &str, content: Markup) -> Markup 
 }
 
 /// Renders a page that shows a sheet for printing, with a warning if the sheet cannot name the operator.
-async fn printable(signed: &SignedIn, title: &str, sheet: &str, back: &str) -> PageResult<Markup> {
+async fn printable(signed: &SignedIn, title: &str, sheet: &str, back: &str) -> PageResult<Html> {
     let l = signed.l;
     let settings = signed.call(v1::GetPrivacyPolicyRequest::default()).await?.settings.unwrap_or_default();
     let warning = l.t(
@@ -81,16 +81,16 @@ async fn printable(signed: &SignedIn, title: &str, sheet: &str, back: &str) -> P
 }
 
 /// Renders the text field `name` with the value that `form` has for it.
-fn input(form: &Posted, name: &str, label: &str, hint: &str) -> Markup {
+fn input(form: &Posted, name: &str, label: &str, hint: &str) -> Html {
     field(Field { name, label, hint, value: form.get(name), ..Field::default() })
 }
 
-fn hidden(name: &str, value: &str) -> Markup {
+fn hidden(name: &str, value: &str) -> Html {
     html! { input type="hidden" name=(name) value=(value); }
 }
 
 /// Renders a box that must be ticked before its form can be sent.
-fn confirmation(name: &str, text: &str) -> Markup {
+fn confirmation(name: &str, text: &str) -> Html {
     html! { label { input #(name) type="checkbox" name=(name) value="1" required; (text) } }
 }
 
@@ -107,12 +107,12 @@ fn record_label(l: Language, record: &v1::PrivacyRecord) -> String {
 }
 
 /// Renders a link to a record's page. `reason` prefills the reason of its erasure.
-fn record_link(l: Language, record: &v1::PrivacyRecord, reason: &str) -> Markup {
+fn record_link(l: Language, record: &v1::PrivacyRecord, reason: &str) -> Html {
     let url = url_with("/privacy/record", &[("record", &record.record), ("reason", reason)]);
     html! { a href=(url) { (record_label(l, record)) } }
 }
 
-fn record_state(l: Language, record: &v1::PrivacyRecord, offset: i32) -> Markup {
+fn record_state(l: Language, record: &v1::PrivacyRecord, offset: i32) -> Html {
     html! {
         @if let Some(erasure) = &record.erasure {
             span.tag { (l.t("уничтожено ", "erased ")) (time::date(erasure.erased_at.as_ref(), offset)) } " "
@@ -127,7 +127,7 @@ fn record_state(l: Language, record: &v1::PrivacyRecord, offset: i32) -> Markup 
     }
 }
 
-fn records_table(l: Language, records: &[v1::PrivacyRecord], offset: i32) -> Markup {
+fn records_table(l: Language, records: &[v1::PrivacyRecord], offset: i32) -> Html {
     html! {
         @if records.is_empty() { (empty_message(l.t("Таких записей нет.", "There are no such records."))) } @else {
             table #records {

@@ -6,7 +6,7 @@ use http::StatusCode;
 
 const PATH: &str = "/privacy/record";
 
-pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let (l, offset, record) = (signed.l, enter(&signed).await?, query.text("record"));
     let found = match record.trim() {
         "" => html! {},
@@ -40,7 +40,7 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageR
 }
 
 /// Renders what can be done with the first of the records. The others are erased with it.
-fn actions(l: Language, found: &v1::PreviewErasureResponse, query: &Posted) -> Markup {
+fn actions(l: Language, found: &v1::PreviewErasureResponse, query: &Posted) -> Html {
     let records = &found.records;
     let Some(first) = records.first() else { return html! {} };
     let left = || records.iter().filter(|one| one.erasure.is_none());
@@ -114,7 +114,7 @@ pub(super) async fn erase(signed: SignedIn, form: Posted) -> PageResult<Redirect
     Ok(Redirect::to(&url_with(PATH, &[("record", form.get("record"))])))
 }
 
-pub(super) async fn holds(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub(super) async fn holds(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let found = signed
         .call(v1::ListHoldsRequest { read: None, page_size: PAGE, page_token: query.text("page") })
@@ -128,7 +128,7 @@ pub(super) async fn holds(signed: SignedIn, Query(query): Query<Posted>) -> Page
 }
 
 /// Lists personal data outside records, if there is any.
-pub(super) fn copies<'a>(heading: &str, all: impl IntoIterator<Item = &'a v1::PersonalCopy>) -> Markup {
+pub(super) fn copies<'a>(heading: &str, all: impl IntoIterator<Item = &'a v1::PersonalCopy>) -> Html {
     let all = Vec::from_iter(all);
     html! { @if !all.is_empty() { p { (heading) } ul.copies { @for copy in all { li { (copy.text) } } } } }
 }

@@ -28,7 +28,7 @@ fn path(id: &str) -> String {
     )
 }
 
-fn due(l: Language, request: &v1::PrivacyRequest) -> Markup {
+fn due(l: Language, request: &v1::PrivacyRequest) -> Html {
     html! {
         @match &request.deadline {
             Some(deadline) => { (time::day(&deadline.date)) @if deadline.passed { " " (Tag::Late.of(l.t("просрочено", "overdue"))) } }
@@ -45,7 +45,7 @@ fn outcome(l: Language, request: &v1::PrivacyRequest) -> &'static str {
     }
 }
 
-fn person(l: Language, one: &v1::PersonRecord) -> Markup {
+fn person(l: Language, one: &v1::PersonRecord) -> Html {
     html! {
         (one.name) " " (time::day(&one.birth_date))
         @if one.representative { " " (Tag::Plain.of(l.t("представитель", "representative"))) }
@@ -54,7 +54,7 @@ fn person(l: Language, one: &v1::PersonRecord) -> Markup {
     }
 }
 
-pub(super) async fn list(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub(super) async fn list(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let (l, open_only) = (signed.l, !query.has("all"));
     let request = v1::ListPrivacyRequestsRequest {
         read: None,
@@ -82,7 +82,7 @@ pub(super) async fn list(signed: SignedIn, Query(query): Query<Posted>) -> PageR
     Ok(frame(&signed, PATH, "", content))
 }
 
-fn search_page(signed: &SignedIn, value: &str, found: Markup) -> Markup {
+fn search_page(signed: &SignedIn, value: &str, found: Html) -> Html {
     let l = signed.l;
     let (label, hint) = (
         l.t("Кто обратился", "Who asks"),
@@ -101,11 +101,11 @@ fn search_page(signed: &SignedIn, value: &str, found: Markup) -> Markup {
     frame(signed, PATH, l.t("Новое обращение", "New request"), content)
 }
 
-pub(super) async fn begin(signed: SignedIn) -> PageResult<Markup> {
+pub(super) async fn begin(signed: SignedIn) -> PageResult<Html> {
     Ok(search_page(&signed, "", html! {}))
 }
 
-pub(super) async fn find(signed: SignedIn, form: Posted) -> PageResult<Markup> {
+pub(super) async fn find(signed: SignedIn, form: Posted) -> PageResult<Html> {
     let (l, typed) = (signed.l, form.text("person"));
     let search = v1::FindPersonRecordsRequest { read: None, person: typed.clone() };
     let found = signed.call(search).await.map_err(PageError::placed)?;
@@ -150,7 +150,7 @@ pub(super) async fn register(signed: SignedIn, form: Posted) -> PageResult<Redir
     Ok(Redirect::to(&path(&registered.id)))
 }
 
-pub(super) async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+pub(super) async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let found = signed.call(v1::GetPrivacyRequestRequest { read: None, request: id }).await?;
     let one = found.request.unwrap_or_default();
@@ -233,7 +233,7 @@ pub(super) async fn close(signed: SignedIn, Path(id): Path<String>, form: Posted
     Ok(Redirect::to(&here))
 }
 
-pub(super) async fn answer(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+pub(super) async fn answer(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
     let back = path(&id);
     let sheet = signed.call(v1::GetPersonExportRequest { read: None, request: id }).await?.sheet;
     printable(&signed, signed.l.t("Сведения для человека", "The person's data"), &sheet, &back).await

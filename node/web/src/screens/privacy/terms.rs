@@ -49,7 +49,7 @@ async fn scopes(signed: &SignedIn) -> PageResult<Vec<(String, String)>> {
     Ok(scopes)
 }
 
-pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let top = if query.has("term") {
         let request = v1::PreviewRetentionTermRequest { read: None, term: term_of(&query) };
@@ -86,7 +86,7 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<Posted>) -> PageR
 }
 
 /// Renders a page of terms, beginning with the one at `first`.
-fn list(l: Language, terms: &[v1::RetentionTerm], first: usize) -> Markup {
+fn list(l: Language, terms: &[v1::RetentionTerm], first: usize) -> Html {
     let end = first.saturating_add(PAGE as usize);
     let next = if end < terms.len() { end.to_string() } else { String::new() };
     let kind = |one: &v1::RetentionTerm| {
@@ -109,7 +109,7 @@ fn list(l: Language, terms: &[v1::RetentionTerm], first: usize) -> Markup {
     }
 }
 
-fn preview(l: Language, found: &v1::PreviewRetentionTermResponse, offset: i32) -> Markup {
+fn preview(l: Language, found: &v1::PreviewRetentionTermResponse, offset: i32) -> Html {
     let term = found.term.clone().unwrap_or_default();
     let at_least = if found.partial { l.t("не менее ", "at least ") } else { "" };
     html! {
@@ -138,7 +138,7 @@ pub(super) async fn save(signed: SignedIn, form: Posted) -> PageResult<Redirect>
     Ok(Redirect::to(&url_with(TERMS, &[("saved", "1")])))
 }
 
-pub(super) async fn operator(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+pub(super) async fn operator(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let l = signed.l;
     let settings = signed.call(v1::GetPrivacyPolicyRequest::default()).await?.settings.unwrap_or_default();
     let text =

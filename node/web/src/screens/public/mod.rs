@@ -145,7 +145,7 @@ impl PublicRequest {
         self.shared.cache.edition(&self.app.client, part).await.ok_or_else(unavailable)
     }
 
-    fn page(&self, page: Markup, fresh_for: Duration) -> Response {
+    fn page(&self, page: Html, fresh_for: Duration) -> Response {
         self.answer(Rendering::of(page.into_string()), HTML, fresh_for)
     }
 
@@ -195,7 +195,7 @@ struct Whereabouts {
     position: String,
 }
 
-async fn nearby(reader: PublicRequest, Form(asked): Form<Whereabouts>) -> PageResult<Markup> {
+async fn nearby(reader: PublicRequest, Form(asked): Form<Whereabouts>) -> PageResult<Html> {
     let (l, place) = (reader.l, asked.place.trim());
     if [place, asked.position.as_str()].iter().any(|text| text.chars().count() > offices::PLACE_CHARS_MAX) {
         let message =

@@ -19,11 +19,11 @@ const PAGE_SIZE: usize = 12;
 /// The maximum length of a typed place.
 pub const PLACE_CHARS_MAX: usize = 200;
 
-pub fn list(l: Language, offices: &[v1::PublishedOffice], page: &str) -> Markup {
+pub fn list(l: Language, offices: &[v1::PublishedOffice], page: &str) -> Html {
     with_finder(l, "", all(l, offices, page))
 }
 
-fn all(l: Language, offices: &[v1::PublishedOffice], page: &str) -> Markup {
+fn all(l: Language, offices: &[v1::PublishedOffice], page: &str) -> Html {
     let mut offices: Vec<_> = offices.iter().collect();
     offices.sort_by(|one, other| one.name.cmp(&other.name));
     let paged = Paged::of(&offices, PAGE_SIZE, page);
@@ -35,7 +35,7 @@ fn all(l: Language, offices: &[v1::PublishedOffice], page: &str) -> Markup {
 }
 
 /// Renders the offices near a position, or else near a typed place.
-pub fn nearby(l: Language, offices: &[v1::PublishedOffice], place: &str, position: Option<Point>) -> Markup {
+pub fn nearby(l: Language, offices: &[v1::PublishedOffice], place: &str, position: Option<Point>) -> Html {
     let found: Vec<_> = match position {
         Some(from) => {
             geo::nearest(offices, from).into_iter().map(|(office, km)| (office, Some(km))).collect()
@@ -58,7 +58,7 @@ pub fn nearby(l: Language, offices: &[v1::PublishedOffice], place: &str, positio
     with_finder(l, place, found)
 }
 
-fn with_finder(l: Language, place: &str, found: Markup) -> Markup {
+fn with_finder(l: Language, place: &str, found: Html) -> Html {
     let title = l.t("Офисы МФЦ", "Offices");
     let content = html! {
         h1 { (title) }
@@ -72,7 +72,7 @@ fn with_finder(l: Language, place: &str, found: Markup) -> Markup {
 }
 
 /// Renders the form that finds the nearest offices. It is posted, so a visitor's place stays out of URLs and logs.
-pub fn finder(l: Language, place: &str) -> Markup {
+pub fn finder(l: Language, place: &str) -> Html {
     let failed = l.t(
         "Не удалось определить, где вы находитесь. Пожалуйста, введите город или улицу.",
         "Your position is not available. Please type a town or a street.",
@@ -90,10 +90,7 @@ pub fn finder(l: Language, place: &str) -> Markup {
 }
 
 /// Renders offices as cards, each with its distance in kilometres if that is known.
-pub fn cards<'a>(
-    l: Language,
-    offices: impl Iterator<Item = (&'a v1::PublishedOffice, Option<f64>)>,
-) -> Markup {
+pub fn cards<'a>(l: Language, offices: impl Iterator<Item = (&'a v1::PublishedOffice, Option<f64>)>) -> Html {
     let offices: Vec<_> = offices.collect();
     html! {
         @if offices.is_empty() { (empty_message(l.t("Офисов пока нет", "There are no offices yet"))) } @else {
@@ -119,7 +116,7 @@ fn is_open(office: &v1::PublishedOffice) -> Option<bool> {
     office.has_hours.then(|| hours::open_until(&office.days, time::now(office.utc_offset_minutes)).is_some())
 }
 
-fn opening(l: Language, office: &v1::PublishedOffice) -> Markup {
+fn opening(l: Language, office: &v1::PublishedOffice) -> Html {
     let now = time::now(office.utc_offset_minutes);
     html! {
         @if hours::is_open_all_day(&office.days, now.date()) {
@@ -137,7 +134,7 @@ fn opening(l: Language, office: &v1::PublishedOffice) -> Markup {
     }
 }
 
-fn particulars(l: Language, office: &v1::PublishedOffice) -> Markup {
+fn particulars(l: Language, office: &v1::PublishedOffice) -> Html {
     let (offset, minutes) = (office.utc_offset_minutes, l.t("\u{a0}мин", "\u{a0}min"));
     let now = time::now(offset);
     html! {
@@ -163,7 +160,7 @@ fn particulars(l: Language, office: &v1::PublishedOffice) -> Markup {
     }
 }
 
-fn actions(l: Language, office: &v1::PublishedOffice) -> Markup {
+fn actions(l: Language, office: &v1::PublishedOffice) -> Html {
     html! {
         p.actions {
             @if office.nearest_slot.is_some() {
@@ -178,7 +175,7 @@ fn actions(l: Language, office: &v1::PublishedOffice) -> Markup {
     }
 }
 
-pub fn one(l: Language, office: &v1::PublishedOffice) -> Markup {
+pub fn one(l: Language, office: &v1::PublishedOffice) -> Html {
     let content = html! {
         a.back href=(link(l, PATH, &[])) { "← " (l.t("Все офисы", "All offices")) }
         h1 { (office.name) }
@@ -216,14 +213,14 @@ mod tests {
     #[test]
     fn an_unknown_place_is_followed_by_all_offices() {
         let offices = [v1::PublishedOffice { code: "tikhaya".into(), ..Default::default() }];
-        let page = nearby(Language::Russian, &offices, "Нигдеево", None).0;
+        let page = nearby(Language::Russian, &offices, "Нигдеево", None).into_string();
         assert!(page.contains("такого места нет") && page.contains("data-office=\"tikhaya\""), "{page}");
     }
 
     #[test]
     fn an_empty_office_is_described_in_words() {
         let office = v1::PublishedOffice { recent_wait_minutes: Some(0), ..Default::default() };
-        let page = one(Language::Russian, &office).0;
+        let page = one(Language::Russian, &office).into_string();
         assert!(page.contains("Очереди нет <small>(данные на") && page.contains("меньше минуты"), "{page}");
     }
 }

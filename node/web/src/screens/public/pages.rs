@@ -21,17 +21,17 @@ pub fn text(l: Language, text: Option<&v1::Text>) -> &str {
     text.map_or("", |text| if l == Language::English && !text.en.is_empty() { &text.en } else { &text.ru })
 }
 
-pub fn frame(l: Language, title: &str, content: Markup) -> Markup {
+pub fn frame(l: Language, title: &str, content: Html) -> Html {
     site::page(l, title, "public", content)
 }
 
 /// Renders the link to the JSON file with a page's data.
-pub fn data_link(l: Language, file: &str, month: &str) -> Markup {
+pub fn data_link(l: Language, file: &str, month: &str) -> Html {
     let address = link(Language::Russian, &format!("/public/data/{file}"), &[("month", month)]);
     html! { p.data { a href=(address) target="_blank" { (l.t("Эти сведения для программ (JSON)", "The same for programs (JSON)")) } } }
 }
 
-pub fn home(l: Language, catalogue: Catalogue<'_>, all: &[v1::PublishedOffice]) -> Markup {
+pub fn home(l: Language, catalogue: Catalogue<'_>, all: &[v1::PublishedOffice]) -> Html {
     let title = l.t("Все документы — в\u{a0}одном окне", "All your documents at one window");
     let shortcuts = [
         (
@@ -101,7 +101,7 @@ fn month_label(l: Language, month: Date) -> String {
     }
 }
 
-pub fn statistics(l: Language, month: Date, rows: &[v1::PublishedFigures], page: &str) -> Markup {
+pub fn statistics(l: Language, month: Date, rows: &[v1::PublishedFigures], page: &str) -> Html {
     let all: Vec<_> = months().map(|month| (month_name(month), month_label(l, month))).collect();
     let value = |figure: &v1::PublishedFigure| {
         figure.value.map_or("—".to_owned(), |value| value.to_string().replace('.', l.t(",", ".")))
@@ -140,7 +140,7 @@ mod tests {
 
     #[test]
     fn the_heading_of_statistics_names_the_month() {
-        let page = statistics(Language::Russian, jiff::civil::date(2026, 12, 1), &[], "").0;
+        let page = statistics(Language::Russian, jiff::civil::date(2026, 12, 1), &[], "").into_string();
         assert!(page.contains("<h1>МФЦ в цифрах за декабрь 2026 года</h1>"), "{page}");
     }
 
@@ -173,7 +173,7 @@ mod tests {
         let index = ServiceIndex::of_services(&all);
         let catalogue = Catalogue { services: &all, index: &index };
         let last = services::list(l, catalogue, Filter::default(), "40");
-        assert!(last.0.contains("/public/book?service=authority.service-999"));
+        assert!(last.clone().into_string().contains("/public/book?service=authority.service-999"));
         for page in [
             last,
             home(l, catalogue, &places),
@@ -183,7 +183,8 @@ mod tests {
             offices::nearby(l, &places, "Вымышленск", None),
             statistics(l, jiff::civil::date(2026, 12, 1), &vec![row; 201], ""),
         ] {
-            assert!(page.0.len() <= PAGE_BYTES_MAX, "{} bytes: {}", page.0.len(), page.0);
+            let page = page.into_string();
+            assert!(page.len() <= PAGE_BYTES_MAX, "{} bytes: {page}", page.len());
         }
     }
 }

@@ -72,7 +72,7 @@ impl Catalogue<'_> {
     }
 
     /// Renders a tile for each life situation that has services.
-    pub fn situations(self, l: Language) -> Markup {
+    pub fn situations(self, l: Language) -> Html {
         let has_services = |situation: &&'static Situation| {
             (0..self.services.len()).any(|at| self.index.situations(at).contains(situation))
         };
@@ -85,7 +85,7 @@ impl Catalogue<'_> {
 }
 
 /// Renders the search form.
-pub fn finder(l: Language, filter: Filter<'_>) -> Markup {
+pub fn finder(l: Language, filter: Filter<'_>) -> Html {
     html! {
         form.finder role="search" method="get" action=(PATH) {
             label for="q" { (l.t("Какая услуга вам нужна?", "Which service do you need?")) }
@@ -117,7 +117,7 @@ fn booking(l: Language, service: &v1::Service, office: &str) -> String {
     link(l, "/public/book", &[("service", service.code.as_str()), ("office", office)])
 }
 
-pub fn list(l: Language, catalogue: Catalogue<'_>, filter: Filter<'_>, page: &str) -> Markup {
+pub fn list(l: Language, catalogue: Catalogue<'_>, filter: Filter<'_>, page: &str) -> Html {
     let found = catalogue.find(l, filter);
     let (paged, office) = (Paged::of(&found, PAGE_SIZE, page), filter.office_code());
     let params =
@@ -159,7 +159,7 @@ pub fn list(l: Language, catalogue: Catalogue<'_>, filter: Filter<'_>, page: &st
 }
 
 /// Renders links to the services that people ask for most.
-pub fn popular(l: Language, catalogue: Catalogue<'_>, count: usize) -> Markup {
+pub fn popular(l: Language, catalogue: Catalogue<'_>, count: usize) -> Html {
     let all: Vec<_> =
         catalogue.find(l, Filter::default()).iter().map(|hit| &catalogue.services[hit.position]).collect();
     html! {
@@ -190,7 +190,7 @@ fn days(l: Language, term: &v1::Term) -> String {
     }
 }
 
-fn term(l: Language, service: &v1::Service) -> Markup {
+fn term(l: Language, service: &v1::Service) -> Html {
     let execution = service.execution.as_ref().filter(|execution| execution.days > 0);
     let delivery = service.delivery.as_ref().filter(|delivery| delivery.days > 0);
     html! {
@@ -252,7 +252,7 @@ fn presentation(l: Language, document: &v1::DocumentKind) -> &'static str {
 }
 
 /// Renders the links between a service and its variants, each of which has its own documents, fee and term.
-fn variants(l: Language, all: &[v1::Service], service: &v1::Service, office: &str) -> Markup {
+fn variants(l: Language, all: &[v1::Service], service: &v1::Service, office: &str) -> Html {
     let main = if service.parent.is_empty() { &service.code } else { &service.parent };
     let mut family: Vec<_> = all.iter().filter(|one| one.code == *main || one.parent == *main).collect();
     family.sort_by_key(|one| !one.parent.is_empty());
@@ -272,7 +272,7 @@ fn variants(l: Language, all: &[v1::Service], service: &v1::Service, office: &st
     }
 }
 
-fn facts(l: Language, service: &v1::Service) -> Markup {
+fn facts(l: Language, service: &v1::Service) -> Html {
     let authority = text(l, service.authority.as_ref().and_then(|one| one.name.as_ref()));
     html! {
         dl.facts {
@@ -304,7 +304,7 @@ pub fn one(
     office: &str,
     chosen: &[String],
     guides: &[v1::Guide],
-) -> Markup {
+) -> Html {
     let (questions, required) =
         (rules::questions(service), rules::requirements(service, &[], chosen, jiff::civil::Date::MIN));
     let is_answered = questions.iter().all(|one| one.options.iter().any(|(fact, _)| chosen.contains(fact)));
@@ -437,7 +437,7 @@ mod tests {
                 Filter { query, ..Filter::default() },
                 "",
             )
-            .0;
+            .into_string();
             (page.contains("Точного совпадения нет"), page.contains("services.json"))
         };
         let found = ["", "паспорт", "паспорт жираф", "жираф"].map(marks);
@@ -451,7 +451,7 @@ mod tests {
             ("Фотографии", DocumentNeed::Required),
             ("Доверенность", DocumentNeed::WhenApplies),
         ]);
-        let page = one(L, &[], &service, "", &[], &[]).0;
+        let page = one(L, &[], &service, "", &[], &[]).into_string();
         for part in [
             "\"checklist\"><li>Фотографии",
             "\"checklist optional\"><li>Доверенность",

@@ -71,7 +71,7 @@ pub async fn show(reception: Reception, Query(query): Query<PartyQuery>) -> Page
 }
 
 /// Renders the form of the party at position `n`.
-fn form(reception: &Reception, service: &v1::Service, n: usize) -> Markup {
+fn form(reception: &Reception, service: &v1::Service, n: usize) -> Html {
     let l = reception.l;
     let mut all = parties::all(&reception.fields);
     let mut fields = all.get(n).cloned().unwrap_or_default();
@@ -202,7 +202,7 @@ fn lines(
     prefix: &str,
     errors: &Fields,
     first: &str,
-) -> Markup {
+) -> Html {
     let l = reception.l;
     let filled = visits::filled(fields, prefix);
     let from = fields.get(&format!("{prefix}filled_from")).to_owned();
@@ -242,12 +242,7 @@ fn lines(
 }
 
 /// Renders one input. `shown` has its name and state.
-fn input(
-    reception: &Reception,
-    line: &party::Field,
-    (kind, prefix): (&str, &str),
-    shown: Field<'_>,
-) -> Markup {
+fn input(reception: &Reception, line: &party::Field, (kind, prefix): (&str, &str), shown: Field<'_>) -> Html {
     let l = reception.l;
     let choices = choices(l, line, reception.has_services_level());
     if !choices.is_empty() {

@@ -116,7 +116,7 @@ pub fn object_of<'a>(form: &Form, answers: &'a Answers) -> &'a str {
     form.object_path().and_then(|path| answer_at(answers, &path)?.as_str()).unwrap_or_default()
 }
 
-pub fn input(l: Language, draft: &Fields, form: &Form) -> Markup {
+pub fn input(l: Language, draft: &Fields, form: &Form) -> Html {
     html! { @if path(form).is_some() {
         div.field {
             label for=(OBJECTS) { (l.t("Ещё объекты: кадастровые номера, по одному в строке", "Further objects: cadastral numbers, one per line")) }

@@ -46,7 +46,7 @@ pub struct Party {
     party: String,
 }
 
-pub async fn show(mut reception: Reception, Query(query): Query<Party>) -> PageResult<Markup> {
+pub async fn show(mut reception: Reception, Query(query): Query<Party>) -> PageResult<Html> {
     let (l, n, now) =
         (reception.l, parties::position(&reception.fields, &query.party), jiff::Timestamp::now());
     let text = format!(
@@ -110,7 +110,7 @@ fn party(person: &v1::SignedPerson) -> Fields {
 }
 
 /// Renders who has signed, and what was not checked.
-fn verdict(l: crate::ui::Language, found: &v1::ReadSignedResponse) -> Markup {
+fn verdict(l: crate::ui::Language, found: &v1::ReadSignedResponse) -> Html {
     let signer = found.signer.clone().unwrap_or_default();
     let name = signer.name.unwrap_or_default();
     html! {
@@ -126,7 +126,7 @@ fn verdict(l: crate::ui::Language, found: &v1::ReadSignedResponse) -> Markup {
 }
 
 /// Renders the verdict, and asks in which capacity the holder of an organisation's certificate has come.
-fn confirm(reception: &Reception, n: usize, found: &v1::ReadSignedResponse, signature: &str) -> Markup {
+fn confirm(reception: &Reception, n: usize, found: &v1::ReadSignedResponse, signature: &str) -> Html {
     let l = reception.l;
     let title = l.t("Подпись верна", "The signature is valid");
     let content = html! {
@@ -148,7 +148,7 @@ fn confirm(reception: &Reception, n: usize, found: &v1::ReadSignedResponse, sign
     page::full(&reception.signed, title, content)
 }
 
-fn hidden(reception: &Reception, n: usize) -> Markup {
+fn hidden(reception: &Reception, n: usize) -> Html {
     html! {
         input type="hidden" name="of" value=(reception.name);
         input type="hidden" name="base" value=(reception.base());

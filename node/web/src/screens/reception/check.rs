@@ -43,7 +43,7 @@ pub async fn print(mut reception: Reception, Form(sent): Form<StepForm>) -> Page
 }
 
 /// Renders the step, with the printed forms below it if they were just made.
-async fn page(reception: &Reception, printed: Markup) -> PageResult {
+async fn page(reception: &Reception, printed: Html) -> PageResult {
     let (l, draft) = (reception.l, &reception.fields);
     if let Some(elsewhere) = super::detour(reception) {
         return Ok(elsewhere);
@@ -152,7 +152,7 @@ fn is_application(row: &documents::Row) -> bool {
 }
 
 /// Renders the actions before the acceptance: printing the application, and scanning it once it is signed.
-fn signing(reception: &Reception, service: &v1::Service, scans: &Scans, rows: &[documents::Row]) -> Markup {
+fn signing(reception: &Reception, service: &v1::Service, scans: &Scans, rows: &[documents::Row]) -> Html {
     let l = reception.l;
     html! {
         section #signing.panel {
@@ -171,7 +171,7 @@ fn signing(reception: &Reception, service: &v1::Service, scans: &Scans, rows: &[
 }
 
 /// Renders the hidden fields that say what the officer saw.
-fn seen(reception: &Reception, service: &v1::Service) -> Markup {
+fn seen(reception: &Reception, service: &v1::Service) -> Html {
     html! {
         (reception.hidden())
         input type="hidden" name="revision" value=(reception.revision());
@@ -185,8 +185,8 @@ fn acceptance(
     contents: &Contents,
     exchange: &Exchange,
     warnings: &Warnings,
-    offer: Markup,
-) -> Markup {
+    offer: Html,
+) -> Html {
     let (l, service, answers) = (reception.l, &contents.chosen.service, &contents.answers[0]);
     let asks_number = service.route() == Route::ResultOnly;
     let label = match service.route() {
@@ -218,7 +218,7 @@ fn acceptance(
     }
 }
 
-fn refusal(reception: &Reception, service: &v1::Service) -> Markup {
+fn refusal(reception: &Reception, service: &v1::Service) -> Html {
     let (l, grounds) = (reception.l, &service.acceptance_grounds);
     let label = if grounds.is_empty() {
         l.t("Причина: она будет напечатана в уведомлении", "Reason: it is printed in the notice")
@@ -246,7 +246,7 @@ fn refusal(reception: &Reception, service: &v1::Service) -> Markup {
     }
 }
 
-fn heading(reception: &Reception, text: &str, path: &str) -> Markup {
+fn heading(reception: &Reception, text: &str, path: &str) -> Html {
     html! {
         h2 {
             (text)
@@ -255,7 +255,7 @@ fn heading(reception: &Reception, text: &str, path: &str) -> Markup {
     }
 }
 
-fn person(l: Language, fields: &Fields, prefix: &str) -> Markup {
+fn person(l: Language, fields: &Fields, prefix: &str) -> Html {
     const TITLE: [&str; 5] = ["last_name", "first_name", "middle_name", "organisation", "document_kind"];
     let kind = if prefix.is_empty() { people::kind(fields) } else { "rep" };
     let mut own = fields.within(prefix);
@@ -278,7 +278,7 @@ fn person(l: Language, fields: &Fields, prefix: &str) -> Markup {
     }
 }
 
-fn scan_notes(reception: &Reception, scans: &Scans, rows: &[documents::Row]) -> Markup {
+fn scan_notes(reception: &Reception, scans: &Scans, rows: &[documents::Row]) -> Html {
     let l = reception.l;
     html! {
     // An upload may finish while this page is open.

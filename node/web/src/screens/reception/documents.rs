@@ -365,7 +365,7 @@ pub async fn show(reception: Reception) -> PageResult {
     Ok(super::step(&reception, "documents", Some(&service), content).into_response())
 }
 
-fn form(reception: &Reception, service: &v1::Service, scans: &Scans) -> Markup {
+fn form(reception: &Reception, service: &v1::Service, scans: &Scans) -> Html {
     let l = reception.l;
     let mut rows = rows(service, &reception.fields, scans);
     let last = (0..ADDED_MAX)
@@ -401,7 +401,7 @@ fn form(reception: &Reception, service: &v1::Service, scans: &Scans) -> Markup {
     }
 }
 
-fn line(reception: &Reception, scans: &Scans, row: &Row, focus: bool) -> Markup {
+fn line(reception: &Reception, scans: &Scans, row: &Row, focus: bool) -> Html {
     let l = reception.l;
     let name = |field: &str| format!("{}{field}", row.field);
     let other = l.t("Другой документ", "Another document");

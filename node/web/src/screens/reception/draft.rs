@@ -226,7 +226,7 @@ impl Reception {
     }
 
     /// Renders the hidden fields that every reception form carries.
-    pub fn hidden(&self) -> Markup {
+    pub fn hidden(&self) -> Html {
         html! {
             (request())
             input type="hidden" name="base" value=(self.base());

@@ -92,7 +92,7 @@ impl Exchange {
     }
 
     /// Renders the state of the exchange, within the final form.
-    pub fn view(&self, reception: &Reception) -> Markup {
+    pub fn view(&self, reception: &Reception) -> Html {
         let (l, id) = (reception.l, reception.fields.get("opened"));
         let answer = |request: &v1::KindExchange| format!("/cases/{id}/answers/{}", request.number);
         html! { div #exchange { @match self {

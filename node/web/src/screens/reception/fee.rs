@@ -335,7 +335,7 @@ pub fn is_awaited(reception: &Reception, service: &v1::Service) -> bool {
 }
 
 /// Renders the sum due with the inputs for its payment and an exemption. With `focus`, an awaited payment gets the focus.
-pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Markup {
+pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Html {
     let (l, draft) = (reception.l, &reception.fields);
     let (Some(fee), Some(payment)) = (&service.fee, Payment::of(reception.paying(), service, draft)) else {
         return html! {};
@@ -390,7 +390,7 @@ pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Mark
 }
 
 /// Renders the sum and the state of its payment, for the check step.
-pub fn summary(reception: &Reception, fee: &v1::Fee, payment: &Payment) -> Markup {
+pub fn summary(reception: &Reception, fee: &v1::Fee, payment: &Payment) -> Html {
     let l = reception.l;
     html! {
         p { (service::text(l, fee.name.as_ref())) ": " strong { @if payment.is_unassessed { (l.t("не рассчитана", "not calculated")) } @else { (roubles(payment.due)) } } }
@@ -412,7 +412,7 @@ pub fn summary(reception: &Reception, fee: &v1::Fee, payment: &Payment) -> Marku
 }
 
 /// Renders what counts beside the typed payment.
-fn counted(l: Language, payment: &Payment) -> Markup {
+fn counted(l: Language, payment: &Payment) -> Html {
     html! {
         @if payment.other > 0 { p { (l.t("Уже зачтено: ", "Counted already: ")) (roubles(payment.other)) } }
         @if payment.awaits_move {
@@ -424,7 +424,7 @@ fn counted(l: Language, payment: &Payment) -> Markup {
     }
 }
 
-fn offline_note(reception: &Reception) -> Markup {
+fn offline_note(reception: &Reception) -> Html {
     let text = reception.l.t(
         "Без связи оплату не проверить: в деле она будет отмечена как непроверенная.",
         "A payment cannot be checked without the line: the case will mark it as unchecked.",
@@ -440,7 +440,7 @@ pub async fn show(reception: Reception) -> PageResult {
 }
 
 /// Renders the step, with the payment slip below it if one was just made.
-async fn page(reception: &Reception, slip: Markup) -> PageResult {
+async fn page(reception: &Reception, slip: Html) -> PageResult {
     let (l, service) = (reception.l, service::chosen(reception).await?);
     let Some(fee) = &service.fee else { return Ok(reception.redirect("check")) };
     let (can_ask, payments) = tokio::try_join!(can_ask(reception), payments(reception))?;
@@ -475,7 +475,7 @@ async fn can_ask(reception: &Reception) -> PageResult<bool> {
 }
 
 /// Renders the answer to the case's latest request for payments, with a button that takes each payment.
-async fn payments(reception: &Reception) -> PageResult<Markup> {
+async fn payments(reception: &Reception) -> PageResult<Html> {
     let (l, signed, id) = (reception.l, &reception.signed, reception.fields.get("opened"));
     if id.is_empty() || signed.visit.is_offline() {
         return Ok(html! {});

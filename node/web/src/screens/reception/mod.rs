@@ -158,8 +158,8 @@ fn step(
     reception: &Reception,
     step: &str,
     service: Option<&okno_client::v1::Service>,
-    content: Markup,
-) -> Markup {
+    content: Html,
+) -> Html {
     let l = reception.l;
     let reached = match service {
         None => 0,

@@ -151,7 +151,7 @@ async fn parked_in(signed: &SignedIn, office: &str) -> PageResult<Vec<Reception>
 }
 
 /// `GET /reception/parked`: lists the office's parked receptions.
-pub async fn list(signed: SignedIn, Query(query): Query<ParkedQuery>) -> PageResult<Markup> {
+pub async fn list(signed: SignedIn, Query(query): Query<ParkedQuery>) -> PageResult<Html> {
     let (l, office) = (signed.l, signed.office()?);
     let mut found = parked_in(&signed, &office.code).await?;
     // An office server holds only its own office's drafts.

@@ -29,7 +29,7 @@ async fn issuer_name(signed: &SignedIn, code: &str, issued_on: String) -> String
 }
 
 /// `POST /reception/issuer`: returns the issuer's name for the script to fill in.
-pub async fn issuer(signed: SignedIn, Form(query): Form<Fields>) -> PageResult<Markup> {
+pub async fn issuer(signed: SignedIn, Form(query): Form<Fields>) -> PageResult<Html> {
     let (field, code) = query.iter().next().unwrap_or_default();
     let name = issuer_name(&signed, code, String::new()).await;
     Ok(
@@ -146,7 +146,7 @@ pub async fn replace_lines(reception: &Reception, fields: &mut Fields) -> PageRe
 }
 
 /// Renders the box with which the officer confirms the names. It is shown once a passport has been read.
-pub fn confirmation(l: Language, fields: &Fields, prefix: &str) -> Markup {
+pub fn confirmation(l: Language, fields: &Fields, prefix: &str) -> Html {
     let (read, checked) = (format!("{prefix}names_read"), format!("{prefix}names_checked"));
     let expired = format!("{prefix}expired_on");
     html! {

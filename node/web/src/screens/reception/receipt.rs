@@ -83,7 +83,7 @@ pub async fn show(signed: SignedIn, Path(id): Path<String>, Query(query): Query<
 }
 
 /// Renders the refusal notice that replaces the receipt of a refused application.
-async fn refusal_notice(signed: &SignedIn, id: &str, title: &str, print: bool) -> PageResult<Markup> {
+async fn refusal_notice(signed: &SignedIn, id: &str, title: &str, print: bool) -> PageResult<Html> {
     let l = signed.l;
     let content = html! {
         h1.unseen { (title) }

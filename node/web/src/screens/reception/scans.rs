@@ -88,7 +88,7 @@ impl Scans {
     }
 
     /// Renders a link to a row's scanned pages, if it has any.
-    pub fn summary(&self, reception: &Reception, row: &str) -> Markup {
+    pub fn summary(&self, reception: &Reception, row: &str) -> Html {
         html! {
             span id=(format!("scan-{row}")) data-uploaded {
                 @if let Some(scan) = self.of.get(row) { (view::thumbnails(reception.l, scan, &path(reception, "/reception/scans", row, ""))) }
@@ -121,7 +121,7 @@ impl Scans {
 
 /// Renders the scan buttons of a checklist row. They submit [`scanner_options`] and [`form`], which are placed
 /// outside the checklist's own form.
-pub fn button(reception: &Reception, row: &str, label: &str) -> Markup {
+pub fn button(reception: &Reception, row: &str, label: &str) -> Html {
     let form = format!("form-{row}");
     html! {
         (scanner_button(reception, row, label))
@@ -129,15 +129,15 @@ pub fn button(reception: &Reception, row: &str, label: &str) -> Markup {
     }
 }
 
-fn scanner_button(reception: &Reception, row: &str, label: &str) -> Markup {
+fn scanner_button(reception: &Reception, row: &str, label: &str) -> Html {
     scanner::button(&reception.signed, &path(reception, "/files/reception/scanner", row, ""), label)
 }
 
-pub fn scanner_options(reception: &Reception) -> Markup {
+pub fn scanner_options(reception: &Reception) -> Html {
     scanner::options(&reception.signed, &name(reception))
 }
 
-pub fn form(reception: &Reception, row: &str) -> Markup {
+pub fn form(reception: &Reception, row: &str) -> Html {
     html! {
         form id=(format!("form-{row}")) method="post" action=(path(reception, "/files/reception", row, ""))
             enctype="multipart/form-data" data-at-once data-of=(name(reception)) {}

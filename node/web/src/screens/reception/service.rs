@@ -204,7 +204,7 @@ pub struct ServiceQuery {
     about: String,
 }
 
-pub async fn show(reception: Reception, Query(query): Query<ServiceQuery>) -> PageResult<Markup> {
+pub async fn show(reception: Reception, Query(query): Query<ServiceQuery>) -> PageResult<Html> {
     let l = reception.l;
     let (list, office) =
         (names::service_list(&reception.signed.visit).await?, reception.office.code.as_str());
@@ -285,7 +285,7 @@ pub async fn show(reception: Reception, Query(query): Query<ServiceQuery>) -> Pa
 const TOPICS_LEVEL: u32 = 10;
 
 /// `GET /reception/services?q=…`: renders the results while the officer types.
-pub async fn list(signed: SignedIn, Query(query): Query<ServiceQuery>) -> PageResult<Markup> {
+pub async fn list(signed: SignedIn, Query(query): Query<ServiceQuery>) -> PageResult<Html> {
     let list = names::service_list(&signed.visit).await?;
     Ok(hits(signed.l, &list, &query.q, &search(&list, &signed.office()?.code, &query.q), false))
 }
@@ -294,13 +294,7 @@ fn summary<'a>(list: &'a ServiceList, code: &str) -> Option<&'a v1::ServiceSumma
     list.all.binary_search_by(|one| one.code.as_str().cmp(code)).ok().map(|at| &list.all[at])
 }
 
-fn hits(
-    l: Language,
-    list: &ServiceList,
-    query: &str,
-    services: &[&v1::ServiceSummary],
-    focus: bool,
-) -> Markup {
+fn hits(l: Language, list: &ServiceList, query: &str, services: &[&v1::ServiceSummary], focus: bool) -> Html {
     if let Some(refusal) = too_long(l, query) {
         return empty_message(refusal);
     }
@@ -319,7 +313,7 @@ fn hits(
 }
 
 /// Renders the choice among those variants of a group whose names begin with `start`.
-fn group_form(reception: &Reception, list: &ServiceList, group: &v1::ServiceSummary, start: &str) -> Markup {
+fn group_form(reception: &Reception, list: &ServiceList, group: &v1::ServiceSummary, start: &str) -> Html {
     let (l, path) = (reception.l, reception.path("service"));
     let title = |service| names::title(service, l == Language::English);
     let mut listed = variants(list, &reception.office.code, &group.code);
@@ -355,7 +349,7 @@ fn variants<'a>(list: &'a ServiceList, office: &str, code: &str) -> Vec<&'a v1::
     list.all.iter().filter(|one| one.parent == code && names::is_offered(one, office)).collect()
 }
 
-fn rows(l: Language, list: &ServiceList, services: &[&v1::ServiceSummary], focus: bool) -> Markup {
+fn rows(l: Language, list: &ServiceList, services: &[&v1::ServiceSummary], focus: bool) -> Html {
     let title = |service| names::clipped(names::title(service, l == Language::English), TITLE_MAX);
     html! {
         ul.services {

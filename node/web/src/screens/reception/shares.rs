@@ -232,7 +232,7 @@ pub async fn keep_for(reception: &mut Reception, new: &v1::Service) -> PageResul
 }
 
 /// Renders a note for each dropped case whose money does not count in this reception.
-pub async fn left_behind(reception: &Reception) -> PageResult<Markup> {
+pub async fn left_behind(reception: &Reception) -> PageResult<Html> {
     let (l, carried) = (reception.l, Carried::of(&reception.fields));
     let left = |case: &v1::Case| {
         let refundable = case.obligations.as_ref().map_or(0, |owed| owed.refundable_kopecks);

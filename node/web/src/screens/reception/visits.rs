@@ -201,7 +201,7 @@ pub async fn show(signed: SignedIn, Form(query): Form<Fields>) -> PageResult {
 }
 
 /// Renders the button that prefills the form from the cases of all offices.
-pub fn wider_button(l: Language, class: &str) -> Markup {
+pub fn wider_button(l: Language, class: &str) -> Html {
     html! { button class=(class) name="go" value="region" { (l.t("Найти в других офисах", "Look in other offices")) } }
 }
 
@@ -230,7 +230,7 @@ pub fn notice<'a>(
     prefix: &str,
     from: &str,
     filled: impl Iterator<Item = (&'a str, &'a str)>,
-) -> Markup {
+) -> Html {
     html! {
         p.note.good role="status" {
             (l.t("Заполнено по прошлому делу ", "Filled in from the earlier case ")) (from) ". "

@@ -84,7 +84,7 @@ impl Warnings {
     }
 
     /// Renders the warnings with their box, within the final form.
-    pub fn view(&self, l: Language) -> Markup {
+    pub fn view(&self, l: Language) -> Html {
         html! { @if !self.is_empty() {
             div #serious.note role="status" {
                 @for warning in &self.0 { p { strong { (warning) } } }
@@ -174,7 +174,7 @@ async fn other_cases(
 }
 
 /// Renders the warnings that need no acknowledgement. `is_immediate` is true if nobody waits for a result.
-pub async fn notes(reception: &Reception, contents: &Contents, is_immediate: bool) -> PageResult<Markup> {
+pub async fn notes(reception: &Reception, contents: &Contents, is_immediate: bool) -> PageResult<Html> {
     let (l, parties) = (reception.l, Vec::from_iter(contents.applicants.iter().map(people::write)));
     let others = other_cases(reception, contents, &parties[0]).await?;
     let is_missing = |kind: &&v1::DocumentKind| {

@@ -74,7 +74,7 @@ pub(super) fn facts(
     (state, is_out): (CaseState, bool),
     location: &v1::CaseLocation,
     names: &Names,
-) -> Markup {
+) -> Html {
     html! {
         dt { (l.t("Дело заведено", "Opened in")) } dd { (named(names, owner)) }
         @if is_finished(state) {
@@ -87,7 +87,7 @@ pub(super) fn facts(
 }
 
 /// Fetches the offices' names if a choice among them is possible now. The note says if that has failed.
-async fn selectable(signed: &SignedIn) -> (Option<Names>, Markup) {
+async fn selectable(signed: &SignedIn) -> (Option<Names>, Html) {
     if signed.visit.is_offline() || !signed.has_editions() {
         return Default::default();
     }
@@ -96,13 +96,13 @@ async fn selectable(signed: &SignedIn) -> (Option<Names>, Markup) {
     ((names.len() > 1).then_some(names), unloaded)
 }
 
-fn issuer_field(l: Language, current: &str, names: &Names) -> Markup {
+fn issuer_field(l: Language, current: &str, names: &Names) -> Html {
     let label = l.t("Где заявитель получит результат", "Where the applicant collects the result");
     choice("issuing_office", label, current, office_choices(names))
 }
 
 /// Renders the panel of a case's page.
-pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
+pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Html {
     let is_collected = !is_finished(case.state()) && case.route() != Route::IssuedByAuthority;
     let (names, unloaded) =
         if is_collected || case.location.is_some() { selectable(signed).await } else { Default::default() };
@@ -131,7 +131,7 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
 }
 
 /// Renders the choice of the issuing office for the last page of a reception. `saved` is the earlier choice, if any.
-pub async fn offer(signed: &SignedIn, route: Route, saved: &str) -> Markup {
+pub async fn offer(signed: &SignedIn, route: Route, saved: &str) -> Html {
     let (names, unloaded) =
         if route == Route::IssuedByAuthority { Default::default() } else { selectable(signed).await };
     let (Some(names), Ok(own)) = (names, signed.office()) else { return unloaded };

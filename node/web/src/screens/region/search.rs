@@ -25,11 +25,11 @@ struct SearchForm {
     find: String,
 }
 
-async fn search(signed: SignedIn, Form(form): Form<SearchForm>) -> PageResult<Markup> {
+async fn search(signed: SignedIn, Form(form): Form<SearchForm>) -> PageResult<Html> {
     results(&signed, form.find.trim()).await
 }
 
-async fn results(signed: &SignedIn, typed: &str) -> PageResult<Markup> {
+async fn results(signed: &SignedIn, typed: &str) -> PageResult<Html> {
     let l = signed.l;
     let (found, titles, names) =
         tokio::try_join!(find_in(signed, Area::Region, typed), Titles::load(signed), office_names(signed))?;
@@ -65,7 +65,7 @@ async fn results(signed: &SignedIn, typed: &str) -> PageResult<Markup> {
     Ok(page::full(signed, title, content))
 }
 
-async fn card(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+async fn card(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
     let (l, own) = (signed.l, &signed.office()?.code);
     let fetch = signed.call(v1::GetRegionCaseRequest { read: None, case_id: id });
     let (found, titles, names) = tokio::try_join!(fetch, Titles::load(&signed), office_names(&signed))?;

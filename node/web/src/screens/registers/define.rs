@@ -36,7 +36,7 @@ pub fn routes() -> Pages {
     Pages::new().route(PATH, ADMINS, get_post(all, save)).route("/admin/registers/{code}", ADMINS, get(one))
 }
 
-async fn all(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+async fn all(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let l = signed.l;
     let found = signed.call(v1::ListRegistersRequest::default()).await?.registers;
     let title = l.t("Реестры результатов", "Registers of results");
@@ -48,7 +48,7 @@ async fn all(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup
     Ok(page::full(&signed, title, content))
 }
 
-async fn one(signed: SignedIn, Path(code): Path<String>, Query(query): Query<Posted>) -> PageResult<Markup> {
+async fn one(signed: SignedIn, Path(code): Path<String>, Query(query): Query<Posted>) -> PageResult<Html> {
     let l = signed.l;
     let found = signed.call(v1::ListRegistersRequest::default()).await?.registers;
     let register = match found.into_iter().find(|register| register.code == code) {
@@ -119,7 +119,7 @@ fn headings(l: Language) -> [&'static str; 5] {
     ]
 }
 
-fn column(l: Language, place: usize, column: &v1::RegisterColumn) -> Markup {
+fn column(l: Language, place: usize, column: &v1::RegisterColumn) -> Html {
     let name = |field: &str| format!("column.{place}.{field}");
     let labels = headings(l).map(|heading| format!("{} {}: {heading}", l.t("Графа", "Column"), place + 1));
     html! {

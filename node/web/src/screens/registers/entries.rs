@@ -19,7 +19,7 @@ pub fn routes() -> Pages {
         .route("/registers/{code}/{number}/strike", CLERKS, post(strike))
 }
 
-async fn all(signed: SignedIn) -> PageResult<Markup> {
+async fn all(signed: SignedIn) -> PageResult<Html> {
     let l = signed.l;
     let found = signed.call(v1::ListRegistersRequest::default()).await?.registers;
     let title = l.t("Реестры результатов", "Registers of results");
@@ -31,7 +31,7 @@ async fn all(signed: SignedIn) -> PageResult<Markup> {
     Ok(page::full(&signed, title, content))
 }
 
-fn fields(l: Language, register: &v1::Register, values: &Values) -> Markup {
+fn fields(l: Language, register: &v1::Register, values: &Values) -> Html {
     html! {
         @if register.public { p { (l.t("Реестр открыт всем: то, что вы запишете, увидит любой.", "The register is public: anybody will see what you write.")) } }
         @for column in &register.columns {
@@ -52,7 +52,7 @@ fn values(form: &Posted) -> Values {
         .collect()
 }
 
-async fn one(signed: SignedIn, Path(code): Path<String>, Form(query): Form<ListQuery>) -> PageResult<Markup> {
+async fn one(signed: SignedIn, Path(code): Path<String>, Form(query): Form<ListQuery>) -> PageResult<Html> {
     let l = signed.l;
     let search = query.q.clone();
     let list = v1::ListRegisterEntriesRequest {
@@ -103,7 +103,7 @@ async fn add(signed: SignedIn, Path(code): Path<String>, form: Posted) -> PageRe
     Ok(redirect_to(&code, signed.call(add).await.map_err(PageError::placed)?.number))
 }
 
-async fn entry(signed: SignedIn, Path((code, number)): Path<(String, u64)>) -> PageResult<Markup> {
+async fn entry(signed: SignedIn, Path((code, number)): Path<(String, u64)>) -> PageResult<Html> {
     let (l, office) = (signed.l, signed.office()?);
     let found = signed.call(v1::GetRegisterEntryRequest { read: None, register: code, number }).await?;
     let (register, entry) = (found.register.unwrap_or_default(), found.entry.unwrap_or_default());
@@ -166,7 +166,7 @@ fn changes(
     changes: &[v1::RegisterEntryChange],
     people: &names::Names,
     offset: i32,
-) -> Markup {
+) -> Html {
     html! {
         section.panel #changes {
             h2 { (l.t("История", "History")) }

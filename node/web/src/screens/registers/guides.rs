@@ -31,7 +31,7 @@ pub fn url(service: &str) -> String {
 
 /// Renders a service's guide as a panel, with its checklists expanded if `checking` is set. It renders
 /// nothing if there is no guide, and only a note if it cannot be read, so that work can continue.
-pub async fn panel(signed: &SignedIn, service: &str, checking: bool) -> Markup {
+pub async fn panel(signed: &SignedIn, service: &str, checking: bool) -> Html {
     let l = signed.l;
     let found = if service.is_empty() {
         Vec::new()
@@ -51,7 +51,7 @@ pub async fn panel(signed: &SignedIn, service: &str, checking: bool) -> Markup {
     }
 }
 
-fn articles(l: Language, articles: &[v1::GuideArticle], open: impl Fn(ArticleKind) -> bool) -> Markup {
+fn articles(l: Language, articles: &[v1::GuideArticle], open: impl Fn(ArticleKind) -> bool) -> Html {
     html! {
         @for article in articles {
             details open[open(article.kind())] {
@@ -74,7 +74,7 @@ fn articles(l: Language, articles: &[v1::GuideArticle], open: impl Fn(ArticleKin
 }
 
 /// Renders the articles for applicants, of the guides to these services. An empty code is the general guide.
-pub fn for_applicants(l: Language, guides: &[v1::Guide], services: &[&str]) -> Markup {
+pub fn for_applicants(l: Language, guides: &[v1::Guide], services: &[&str]) -> Html {
     let own = services.iter().filter_map(|code| guides.iter().find(|guide| guide.service == *code));
     let found = Vec::from_iter(
         own.flat_map(|guide| &guide.articles).filter(|one| one.kind() == ArticleKind::ForApplicants),
@@ -93,7 +93,7 @@ fn name<'a>(l: Language, services: &'a names::Names, service: &'a str) -> &'a st
     }
 }
 
-async fn browse(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+async fn browse(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let (l, search_text, service) = (signed.l, query.text("q"), query.text("service"));
     let services = names::service_titles(&signed.visit).await?;
     let (mut found, next) = if service.is_empty() {
@@ -124,7 +124,7 @@ async fn browse(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Mar
     Ok(page::full(&signed, title, content))
 }
 
-async fn all(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+async fn all(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let l = signed.l;
     let services = names::service_titles(&signed.visit).await?;
     let (mut written, mut page_token) = (BTreeMap::new(), String::new());
@@ -158,7 +158,7 @@ async fn all(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup
     Ok(page::full(&signed, title, content))
 }
 
-async fn edit(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Markup> {
+async fn edit(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
     let l = signed.l;
     let (guide, services) =
         (guide(&signed, query.get("service")).await?, names::service_titles(&signed.visit).await?);

@@ -30,12 +30,12 @@ struct ListQuery {
 }
 
 /// Renders a required multi-line text field.
-pub(super) fn text_area(name: &str, label: &str, value: &str, rows: u8) -> Markup {
+pub(super) fn text_area(name: &str, label: &str, value: &str, rows: u8) -> Html {
     html! { div.field { label for=(name) { (label) } textarea id=(name) name=(name) autocomplete="off" rows=(rows) required { (value) } } }
 }
 
 /// Renders a search box. A `personal` search is posted, so that it stays out of URLs.
-fn search(l: Language, (action, personal): (&str, bool), search_text: &str, hint: &str) -> Markup {
+fn search(l: Language, (action, personal): (&str, bool), search_text: &str, hint: &str) -> Html {
     html! {
         form.looking role="search" method=(if personal { "post" } else { "get" }) action=(action) data-personal[personal] {
             label.unseen for="q" { (l.t("Что найти", "What to find")) }
@@ -49,7 +49,7 @@ fn search(l: Language, (action, personal): (&str, bool), search_text: &str, hint
 }
 
 /// Renders the link to a list's next page, if there is one.
-pub(super) fn next_page_link(l: Language, path: &str, params: &[(&str, &str)], token: &str) -> Markup {
+pub(super) fn next_page_link(l: Language, path: &str, params: &[(&str, &str)], token: &str) -> Html {
     let next = url_with(path, &[params, &[("page", token)]].concat());
     html! { @if !token.is_empty() { p.onward { a.button.second #further href=(next) { (l.t("Дальше", "Further")) } } } }
 }
@@ -72,7 +72,7 @@ fn listing(
     register: &v1::Register,
     entries: &[v1::RegisterEntry],
     (search_text, next): (&str, &str),
-) -> Markup {
+) -> Html {
     let hint = l.t(
         "Начала слов в любом порядке или номер записи: № 12",
         "Beginnings of words, or an entry's number: # 12",
@@ -105,7 +105,7 @@ fn listing(
 }
 
 /// Renders a table of registers, each linking to its page below `path`.
-fn registers(l: Language, path: &str, registers: &[v1::Register]) -> Markup {
+fn registers(l: Language, path: &str, registers: &[v1::Register]) -> Html {
     html! {
         @if registers.is_empty() { (empty_message(l.t("Реестров пока нет.", "There are no registers yet."))) } @else {
             table #registers {

@@ -19,18 +19,18 @@ fn local_read() -> Option<v1::ReadOptions> {
     Some(v1::ReadOptions { consistency: v1::Consistency::Local.into(), ..Default::default() })
 }
 
-fn frame(l: Language, title: &str, content: Markup) -> Markup {
+fn frame(l: Language, title: &str, content: Html) -> Html {
     site::page(l, title, "open", content)
 }
 
-async fn all(visit: Visit) -> PageResult<Markup> {
+async fn all(visit: Visit) -> PageResult<Html> {
     let l = visit.l;
     let found = visit.call(v1::ListRegistersRequest { read: local_read() }).await?.registers;
     let title = l.t("Открытые реестры", "Public registers");
     Ok(frame(l, title, html! { h1 { (title) } (registers(l, PATH, &found)) }))
 }
 
-async fn one(visit: Visit, Path(code): Path<String>, Form(query): Form<ListQuery>) -> PageResult<Markup> {
+async fn one(visit: Visit, Path(code): Path<String>, Form(query): Form<ListQuery>) -> PageResult<Html> {
     let l = visit.l;
     let request = v1::ListPublicEntriesRequest {
         read: local_read(),

@@ -34,7 +34,7 @@ pub struct DeliveryForm {
 }
 
 /// Renders the fields for how a request was sent or, if `answer` is set, how its answer arrived.
-pub fn fields(l: Language, answer: bool) -> Markup {
+pub fn fields(l: Language, answer: bool) -> Html {
     let line = |name, label| field(Field { name, label, ..Field::default() });
     let means =
         serde_json::Value::from_iter(MEANS.map(|(means, ..)| i32::from(means).to_string())).to_string();
@@ -103,7 +103,7 @@ pub fn describe_delivery(l: Language, way: Option<&v1::RequestWay>, answer: bool
     format!("{} {means}{}", time::day(&way.day), more.collect::<String>())
 }
 
-async fn waiting(signed: SignedIn, Query(query): Query<ListQuery>) -> PageResult<Markup> {
+async fn waiting(signed: SignedIn, Query(query): Query<ListQuery>) -> PageResult<Html> {
     let (l, office) = (signed.l, signed.office()?);
     let list = v1::ListWaitingRequestsRequest {
         read: None,

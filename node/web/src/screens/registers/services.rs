@@ -30,7 +30,7 @@ impl Listed {
     }
 
     /// Renders the search form, unless the page lists every service. `advice` follows the count.
-    pub fn search(&self, l: Language, action: &str, advice: &str) -> Markup {
+    pub fn search(&self, l: Language, action: &str, advice: &str) -> Html {
         let hint = format!(
             "{} {} / {}. {advice}",
             l.t("Показано услуг:", "Services shown:"),

@@ -15,7 +15,7 @@ pub(super) async fn show(
     signed: SignedIn,
     Path((id, number)): Path<(String, u32)>,
     Query(query): Query<FragmentQuery>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let l = signed.l;
     let (case, response) =
         tokio::try_join!(cases::case(&signed, &id), signed.call(answer_request(&id, number, &query)))?;
@@ -45,7 +45,7 @@ pub(super) async fn follow(
     visit: Visit,
     Path((id, number)): Path<(String, u32)>,
     Query(query): Query<FragmentQuery>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     Ok(fragment(
         &visit,
         &id,
@@ -55,7 +55,7 @@ pub(super) async fn follow(
     ))
 }
 
-fn fragment(visit: &Visit, id: &str, response: &v1::GetAnswerResponse, offset: i32, is_open: bool) -> Markup {
+fn fragment(visit: &Visit, id: &str, response: &v1::GetAnswerResponse, offset: i32, is_open: bool) -> Html {
     let (l, offline_ms) = (visit.l, visit.app.settings.offline_since_ms());
     let request = response.request.clone().unwrap_or_default();
     let none = v1::AuthorityAnswer::default();
@@ -118,7 +118,7 @@ fn fragment(visit: &Visit, id: &str, response: &v1::GetAnswerResponse, offset: i
 }
 
 /// Renders download links for the attachments, followed by the raw messages as sent and received.
-fn downloads(l: Language, id: &str, request: &v1::KindExchange, all: &[v1::AnswerFile]) -> Markup {
+fn downloads(l: Language, id: &str, request: &v1::KindExchange, all: &[v1::AnswerFile]) -> Html {
     let item = |(place, file): (usize, &v1::AnswerFile)| {
         let link = match file.file.as_str() {
             "" => format!("/cases/{id}/answers/{}/files/{place}?letter={}", request.number, request.letter),

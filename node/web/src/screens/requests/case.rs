@@ -14,7 +14,7 @@ pub struct Requests {
     /// The time at which the office went offline, in milliseconds since the Unix epoch.
     offline_ms: Option<i64>,
     /// The note that a list could not be loaded.
-    pub unloaded: Markup,
+    pub unloaded: Html,
 }
 
 /// Returns true if the case needs this request and has not sent it.
@@ -45,7 +45,7 @@ pub async fn load(signed: &SignedIn, id: &str) -> Requests {
     let errors = [proposed.as_ref().err(), made.as_ref().err()].into_iter().flatten();
     let unloaded = errors
         .map(|error| error.unloaded(signed.l.t("запросы в ведомства", "the requests to authorities")))
-        .find(|note| !note.0.is_empty());
+        .find(|note| !crate::ui::is_blank(note));
     Requests {
         unloaded: unloaded.unwrap_or_default(),
         proposed: proposed.unwrap_or_default(),
@@ -59,12 +59,12 @@ pub(super) async fn follow(
     visit: Visit,
     Path(id): Path<String>,
     Query(query): Query<FragmentQuery>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let made = visit.background(v1::ListKindRequestsRequest { case_id: id.clone(), read: None }).await?;
     Ok(list(visit.l, &id, &made.requests, query.offset, visit.app.settings.offline_since_ms()))
 }
 
-pub fn section(l: Language, case: &v1::Case, requests: &Requests, offset: i32) -> Markup {
+pub fn section(l: Language, case: &v1::Case, requests: &Requests, offset: i32) -> Html {
     let (id, several) = (case.case_id.as_str(), case.applicants.len() > 1);
     let all: Vec<_> =
         requests.proposed.proposals.iter().filter_map(|one| Some((one, one.kind.as_ref()?))).collect();
@@ -138,7 +138,7 @@ fn filled(proposal: &v1::RequestProposal, kind: &v1::DataKind) -> String {
     entries.collect::<Vec<_>>().join(" · ")
 }
 
-fn list(l: Language, id: &str, made: &[v1::KindExchange], offset: i32, offline_ms: Option<i64>) -> Markup {
+fn list(l: Language, id: &str, made: &[v1::KindExchange], offset: i32, offline_ms: Option<i64>) -> Html {
     html! { @if !made.is_empty() {
         table {
             (columns(l, &[Column::Text("№", "№"), Column::Text("Запрос", "Request"), Column::Text("Ответ", "Answer")]))

@@ -17,14 +17,14 @@ pub(super) struct Pending {
     /// The path to which the form is posted again.
     pub action: String,
     /// The form's fields, from [`carried`].
-    pub fields: Markup,
+    pub fields: Html,
     pub requests: Vec<v1::KindRequest>,
     /// True if the handler of `action` understands [`EDIT`].
     pub editable: bool,
 }
 
 /// Renders posted fields as hidden ones, except for the request id, which the confirmation renews.
-pub(super) fn carried<'a>(fields: impl IntoIterator<Item = (&'a String, &'a String)>) -> Markup {
+pub(super) fn carried<'a>(fields: impl IntoIterator<Item = (&'a String, &'a String)>) -> Html {
     html! { @for (name, value) in fields { @if name != "request" { (hidden(name, value)) } } }
 }
 
@@ -44,7 +44,7 @@ async fn preview(
     id: &str,
     kinds: &[v1::DataKind],
     request: v1::KindRequest,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let (l, code) = (signed.l, kind_code(signed, id, &request).await?);
     let check = v1::CheckRequestRequest { case_id: id.to_owned(), request: Some(request), read: None };
     let checked = signed.call(check).await?;

@@ -22,12 +22,12 @@ pub(super) async fn show(
     signed: SignedIn,
     Path((id, code, applicant)): RequestPath,
     Query(Like { like }): Query<Like>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     render(&signed, &id, v1::KindRequest { kind: code, applicant, ..Default::default() }, like).await
 }
 
 /// Renders the form with the values of `wanted`, over those of the earlier request `like` and of the case.
-async fn render(signed: &SignedIn, id: &str, wanted: v1::KindRequest, like: u32) -> PageResult<Markup> {
+async fn render(signed: &SignedIn, id: &str, wanted: v1::KindRequest, like: u32) -> PageResult<Html> {
     let (l, code, applicant) = (signed.l, wanted.kind, wanted.applicant);
     let all = signed.call(v1::ProposeRequestsRequest { case_id: id.to_owned(), read: None }).await?.proposals;
     let meant = |one: &v1::RequestProposal| {
@@ -90,7 +90,7 @@ fn input(
     one: &v1::DataField,
     (value, filled): (&str, bool),
     (action, place, focus): (&str, usize, bool),
-) -> Markup {
+) -> Html {
     let (name, holds) = (format!("{FIELD_PREFIX}{}", one.name), one.r#type.as_str());
     let grouped = kind.one_of.contains(&one.name);
     let label = match (one.required, grouped) {
@@ -154,7 +154,7 @@ pub(super) async fn check(
     signed: SignedIn,
     Path((id, kind, applicant)): RequestPath,
     Form(fields): Form<BTreeMap<String, String>>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let request = typed(kind, applicant, &fields);
     let Some((name, _)) = request.values.iter().find(|(_, value)| !value.trim().is_empty()) else {
         return Ok(html! {});

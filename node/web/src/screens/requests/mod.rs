@@ -144,7 +144,7 @@ fn is_unsynced(request: &v1::KindExchange, offline_ms: Option<i64>) -> bool {
 }
 
 /// Renders a badge with a request's status.
-fn tag(l: Language, request: &v1::KindExchange, offline_ms: Option<i64>) -> Markup {
+fn tag(l: Language, request: &v1::KindExchange, offline_ms: Option<i64>) -> Html {
     let (class, label) = match request.state.as_str() {
         _ if is_unsynced(request, offline_ms) => ("soon", l.t("ждёт связи", "waits for the line")),
         "planned" => ("soon", l.t("в очереди", "in line")),
@@ -214,6 +214,6 @@ fn advice(l: Language, request: &v1::KindExchange, offline_ms: Option<i64>) -> &
     }
 }
 
-fn hidden(name: &str, value: impl std::fmt::Display) -> Markup {
+fn hidden(name: &str, value: impl std::fmt::Display) -> Html {
     html! { input type="hidden" name=(name) value=(value.to_string()); }
 }

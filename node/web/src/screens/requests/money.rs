@@ -6,11 +6,11 @@ use crate::{prelude::*, screens::prints};
 use okno_client::money::roubles;
 
 /// Renders a label and its value, or nothing if the value is empty.
-fn fact(label: &str, value: &str) -> Markup {
+fn fact(label: &str, value: &str) -> Html {
     html! { @if !value.is_empty() { dt { (label) } dd { (value) } } }
 }
 
-fn parties(l: Language, payer: Option<&v1::StatePayer>, payee: Option<&v1::StatePayee>) -> Markup {
+fn parties(l: Language, payer: Option<&v1::StatePayer>, payee: Option<&v1::StatePayee>) -> Html {
     html! {
         @if let Some(payer) = payer.filter(|payer| !payer.id.is_empty() || !payer.name.is_empty()) {
             dt { (l.t("Плательщик", "Payer")) }
@@ -44,7 +44,7 @@ fn reconciled(l: Language, status: u32) -> &'static str {
 
 /// Renders a list of charges. If `printable` is set, due charges get a button that posts to `print` for a
 /// payment document.
-pub(super) fn charges(l: Language, print: &str, charges: &[v1::StateCharge], printable: bool) -> Markup {
+pub(super) fn charges(l: Language, print: &str, charges: &[v1::StateCharge], printable: bool) -> Html {
     html! { @if !charges.is_empty() { section #charges.panel.facts {
         h2 { (l.t("Начисления", "Charges")) " " span.count { (charges.len()) } }
         @for one in charges { article.money data-uin=(one.uin) data-standing=(one.standing) {
@@ -71,7 +71,7 @@ pub(super) fn charges(l: Language, print: &str, charges: &[v1::StateCharge], pri
     } } }
 }
 
-pub(super) fn payments(l: Language, payments: &[v1::StatePayment]) -> Markup {
+pub(super) fn payments(l: Language, payments: &[v1::StatePayment]) -> Html {
     html! { @if !payments.is_empty() { section #payments.panel.facts {
         h2 { (l.t("Платежи", "Payments")) " " span.count { (payments.len()) } }
         @for one in payments { article.money {

@@ -5,7 +5,7 @@ use okno_client::state::to_sign;
 use sha2::{Digest, Sha256};
 
 /// Renders the form that signs a returned request, or `None` for any other answer.
-pub fn form(l: Language, case: &str, number: u32, answer: &v1::AuthorityAnswer) -> Option<Markup> {
+pub fn form(l: Language, case: &str, number: u32, answer: &v1::AuthorityAnswer) -> Option<Html> {
     let (content, info) =
         answer.details.get(to_sign::CONTENT).zip(answer.details.get(to_sign::SIGNED_INFO))?;
     Some(html! { section.panel {

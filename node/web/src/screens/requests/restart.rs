@@ -26,7 +26,7 @@ fn path(id: &str) -> String {
 }
 
 /// Renders the button for a request whose answer is awaited.
-pub(super) fn button(l: Language, id: &str, number: u32) -> Markup {
+pub(super) fn button(l: Language, id: &str, number: u32) -> Html {
     action_form(
         &path(id),
         l.t("Запросить заново", "Give up and ask again"),

@@ -8,7 +8,7 @@ use crate::{
 
 /// Renders the signing page for a request. The field values are passed in the form rather than the URL,
 /// because they contain personal data.
-pub(super) async fn show(signed: &SignedIn, id: &str, request: v1::KindRequest) -> PageResult<Markup> {
+pub(super) async fn show(signed: &SignedIn, id: &str, request: v1::KindRequest) -> PageResult<Html> {
     let l = signed.l;
     let action = format!("/files/asks/{id}/{}/{}", request.kind, request.applicant);
     let values = html! { input type="hidden" name="values" value=(serde_urlencoded::to_string(&request.values).unwrap_or_default()); };

@@ -21,13 +21,13 @@ pub fn routes() -> Pages {
 }
 
 /// Renders the button that scans into a document of a case.
-pub fn button(signed: &SignedIn, case: &str, document: u32, name: &str) -> Markup {
+pub fn button(signed: &SignedIn, case: &str, document: u32, name: &str) -> Html {
     super::button(signed, &format!("/files/cases/{case}/{document}/scanner"), name)
 }
 
 /// Renders the scan button of the form that adds a document, with the field that holds its pages until then. A
 /// document's number of sheets cannot be changed later, so the clerk adds it when the whole stack has gone through.
-pub fn new_document(signed: &SignedIn, case: &str) -> Markup {
+pub fn new_document(signed: &SignedIn, case: &str) -> Html {
     html! {
         @if super::of(signed).is_some() {
             input type="hidden" name="scanned" value="";

@@ -53,7 +53,7 @@ pub fn file_label(signed: &SignedIn) -> &'static str {
 
 /// Renders the options for a page's scan buttons, if the window has a scanner. `subject` identifies the reception or
 /// the case.
-pub fn options(signed: &SignedIn, subject: &str) -> Markup {
+pub fn options(signed: &SignedIn, subject: &str) -> Html {
     let l = signed.l;
     let sources = SOURCES.iter().map(|(value, russian, english, _)| (*value, l.t(russian, english)));
     html! {
@@ -67,7 +67,7 @@ pub fn options(signed: &SignedIn, subject: &str) -> Markup {
 }
 
 /// Renders a scan button, if the window has a scanner. `about` names the document for screen readers.
-pub fn button(signed: &SignedIn, action: &str, about: &str) -> Markup {
+pub fn button(signed: &SignedIn, action: &str, about: &str) -> Html {
     html! {
         @if of(signed).is_some() {
             button.small.unprinted form=(FORM) formaction=(action) {

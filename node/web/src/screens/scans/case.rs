@@ -58,7 +58,7 @@ fn is_certified(scan: &Scan) -> bool {
 }
 
 /// Renders the scan cell of a row in the case's document list.
-pub fn cell(signed: &SignedIn, case: &v1::Case, scans: &[Scan], document: u32, name: &str) -> Markup {
+pub fn cell(signed: &SignedIn, case: &v1::Case, scans: &[Scan], document: u32, name: &str) -> Html {
     let (l, id) = (signed.l, format!("scan-{document}"));
     html! {
         td.scan id=(id) data-uploaded {
@@ -78,7 +78,7 @@ pub fn cell(signed: &SignedIn, case: &v1::Case, scans: &[Scan], document: u32, n
 }
 
 /// Renders the form that attaches the files which the authority sends after acceptance.
-pub fn result_form(l: Language, case: &v1::Case) -> Markup {
+pub fn result_form(l: Language, case: &v1::Case) -> Html {
     html! {
         @if accepts_documents(case.state()) && case.state() != CaseState::Draft {
             details #result-file.unprinted {
@@ -105,7 +105,7 @@ async fn show(
     signed: SignedIn,
     Path((id, number)): Path<(String, u32)>,
     Query(query): Query<ScanQuery>,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let l = signed.l;
     let (case, scan) = tokio::try_join!(cases::case(&signed, &id), one(&signed, &id, number))?;
     let catalogue = Catalogue::of(&signed, &case).await?;
@@ -148,7 +148,7 @@ async fn show(
 }
 
 /// Renders the single-file version of the document, and the form with which the officer certifies it.
-fn whole(l: Language, scan: &Scan, action: &str, signs: bool, focus: bool) -> Markup {
+fn whole(l: Language, scan: &Scan, action: &str, signs: bool, focus: bool) -> Html {
     html! {
         @if !scan.undrawn.is_empty() {
             (notes::undrawn(l, scan))

@@ -13,7 +13,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 const READS_MAX: usize = 2;
 
 /// Renders the reason why a document with files that cannot be drawn cannot be certified.
-pub fn undrawn(l: Language, scan: &v1::Scan) -> Markup {
+pub fn undrawn(l: Language, scan: &v1::Scan) -> Html {
     html! {
         p #scan-undrawn.note {
             (l.t("Заверить документ нельзя: на страницах нет файлов ", "The document cannot be certified: its pages do not show "))
@@ -28,7 +28,7 @@ pub fn undrawn(l: Language, scan: &v1::Scan) -> Markup {
 }
 
 /// Renders a note on each of the files that is a PDF and has an embedded signature or attachments.
-pub async fn extras(signed: &SignedIn, files: &[v1::FileRef]) -> Markup {
+pub async fn extras(signed: &SignedIn, files: &[v1::FileRef]) -> Html {
     let (l, began) = (signed.l, Instant::now());
     let read = |file: v1::FileRef| async move {
         let Some(left) = READ_TIMEOUT.checked_sub(began.elapsed()) else { return (file, None) };

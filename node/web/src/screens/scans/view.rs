@@ -40,7 +40,7 @@ pub fn extent(l: Language, scan: &Scan) -> String {
 }
 
 /// Renders thumbnails of the first pages as a link to the whole scan.
-pub fn thumbnails(l: Language, scan: &Scan, address: &str) -> Markup {
+pub fn thumbnails(l: Language, scan: &Scan, address: &str) -> Html {
     html! {
         a.glance href=(address) {
             span { @for page in scan.pages.iter().take(THUMBNAILS_MAX) {
@@ -52,7 +52,7 @@ pub fn thumbnails(l: Language, scan: &Scan, address: &str) -> Markup {
 }
 
 /// Renders a badge with the worst check result among a scan's signatures, or nothing if it has none.
-pub fn signature_status(l: Language, scan: &Scan) -> Markup {
+pub fn signature_status(l: Language, scan: &Scan) -> Html {
     let has = |check: &SignatureCheck| {
         scan.signatures.iter().chain(&scan.certified).any(|one| one.check() == *check)
     };
@@ -61,17 +61,17 @@ pub fn signature_status(l: Language, scan: &Scan) -> Markup {
     html! { @if let Some(check) = worst { (signing::tag(l, check)) } }
 }
 
-pub fn download(file: &FileRef) -> Markup {
+pub fn download(file: &FileRef) -> Html {
     html! { a href=(files::link(file)) download { (file.name) } }
 }
 
-pub fn signature(l: Language, signature: &ScanSignature) -> Markup {
+pub fn signature(l: Language, signature: &ScanSignature) -> Html {
     html! { @if let Some(file) = &signature.file { (download(file)) " " (signing::check_result(l, signature.check(), signature.finding.as_ref())) } }
 }
 
 impl Editor<'_> {
     /// Renders the editor. The script reloads its sections when an upload finishes.
-    pub fn show(&self) -> Markup {
+    pub fn show(&self) -> Html {
         let l = self.l;
         html! {
             section #scan-pages.panel data-uploaded {
@@ -99,11 +99,11 @@ impl Editor<'_> {
         }
     }
 
-    fn form(&self, content: Markup) -> Markup {
+    fn form(&self, content: Html) -> Html {
         html! { form method="post" action=(self.action) enctype="multipart/form-data" data-at-once { (content) } }
     }
 
-    fn page(&self, place: usize) -> Markup {
+    fn page(&self, place: usize) -> Html {
         let (l, pages) = (self.l, &self.scan.pages);
         let (page, name) = (&pages[place], key(&pages[place]));
         let title = format!("{} {}", l.t("Страница", "Page"), place + 1);
@@ -137,7 +137,7 @@ impl Editor<'_> {
         }
     }
 
-    fn file(&self, file: &FileRef, removable: bool) -> Markup {
+    fn file(&self, file: &FileRef, removable: bool) -> Html {
         let l = self.l;
         html! {
             tr {

@@ -27,7 +27,7 @@ fn selected(value: &str) -> v1::CaseSummary {
     v1::CaseSummary { case_id: next(), number: next(), officer: next(), ..Default::default() }
 }
 
-fn fields(l: Language, team: &Team) -> Markup {
+fn fields(l: Language, team: &Team) -> Html {
     html! {
         (request())
         div.field {
@@ -44,7 +44,7 @@ fn fields(l: Language, team: &Team) -> Markup {
 }
 
 /// Renders the form for the case page.
-pub fn section(l: Language, case: &v1::Case, team: &Team) -> Markup {
+pub fn section(l: Language, case: &v1::Case, team: &Team) -> Html {
     html! {
         section #assign.panel {
             h2 { (l.t("Поручить дело другому сотруднику", "Assign the case")) }
@@ -58,7 +58,7 @@ pub fn section(l: Language, case: &v1::Case, team: &Team) -> Markup {
 }
 
 /// Wraps a table with checkboxes in the form that assigns its cases.
-pub fn form(l: Language, filter: &Filter, team: &Team, table: Markup) -> Markup {
+pub fn form(l: Language, filter: &Filter, team: &Team, table: Html) -> Html {
     html! {
         form #assign method="post" action="/cases/assign" {
             input type="hidden" name="filter" value=(filter.query());
@@ -120,7 +120,7 @@ async fn all_found(signed: &SignedIn, filter: &Filter) -> PageResult<(Vec<v1::Ca
     Ok((cases, true))
 }
 
-pub async fn many(signed: SignedIn, posted: Posted) -> PageResult<Markup> {
+pub async fn many(signed: SignedIn, posted: Posted) -> PageResult<Html> {
     let l = signed.l;
     posted.check(&signed)?;
     let filter: Filter = serde_urlencoded::from_str(posted.get("filter")).unwrap_or_default();

@@ -3,7 +3,7 @@
 use super::{can_write, table::title, team::Team};
 use crate::{prelude::*, screens::cases};
 
-fn body(l: Language, comment: &v1::CaseComment, offset: i32) -> Markup {
+fn body(l: Language, comment: &v1::CaseComment, offset: i32) -> Html {
     html! {
         p.comment { (comment.text) }
         small {
@@ -16,7 +16,7 @@ fn body(l: Language, comment: &v1::CaseComment, offset: i32) -> Markup {
     }
 }
 
-fn read_button(l: Language, case_id: &str, comment: &v1::CaseComment, on_first_page: bool) -> Markup {
+fn read_button(l: Language, case_id: &str, comment: &v1::CaseComment, on_first_page: bool) -> Html {
     let fields = html! {
         input type="hidden" name="comment" value=(comment.number);
         input type="hidden" name="on_first_page" value=(on_first_page.to_string());
@@ -30,7 +30,7 @@ fn read_button(l: Language, case_id: &str, comment: &v1::CaseComment, on_first_p
     )
 }
 
-pub fn section(signed: &SignedIn, case: &v1::Case, comments: &[v1::CaseComment], team: &Team) -> Markup {
+pub fn section(signed: &SignedIn, case: &v1::Case, comments: &[v1::CaseComment], team: &Team) -> Html {
     let (l, duties) = (signed.l, team.duties_of(&signed.me.id));
     html! {
         section #comments.panel {
@@ -60,7 +60,7 @@ pub fn section(signed: &SignedIn, case: &v1::Case, comments: &[v1::CaseComment],
     }
 }
 
-pub fn unread(signed: &SignedIn, found: &v1::ListUnreadCommentsResponse, offset: i32) -> Markup {
+pub fn unread(signed: &SignedIn, found: &v1::ListUnreadCommentsResponse, offset: i32) -> Html {
     let l = signed.l;
     html! { @if !found.comments.is_empty() {
         section #unread.panel {

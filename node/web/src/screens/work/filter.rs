@@ -108,7 +108,7 @@ impl Filter {
     }
 
     /// Renders the form. `offices` are the codes and names to choose from.
-    pub(super) fn form(&self, l: Language, offices: &[(&str, &str)], team: &Team) -> Markup {
+    pub(super) fn form(&self, l: Language, offices: &[(&str, &str)], team: &Team) -> Html {
         let numbers = STATES.map(|state| (i32::from(state).to_string(), labels::case(l, state)));
         let states = [("", l.t("Все незавершённые", "All unfinished")), (ANY_STATE, l.t("Любое", "Any"))];
         let states =

@@ -21,7 +21,7 @@ pub async fn offices(signed: &SignedIn) -> PageResult<std::sync::Arc<[v1::Office
 }
 
 /// Renders the filter's form and one page of its cases.
-pub async fn filtered(signed: &SignedIn, mut filter: Filter, token: &str) -> PageResult<Markup> {
+pub async fn filtered(signed: &SignedIn, mut filter: Filter, token: &str) -> PageResult<Html> {
     let l = signed.l;
     let offices = offices(signed).await?;
     if filter.office.is_empty() && !signed.is(Role::Director) {
@@ -46,7 +46,7 @@ pub async fn filtered(signed: &SignedIn, mut filter: Filter, token: &str) -> Pag
 }
 
 /// Sets the filter's chosen service from the typed words. Returns a message instead if they match none or several.
-async fn choose_service(signed: &SignedIn, filter: &mut Filter) -> PageResult<Option<Markup>> {
+async fn choose_service(signed: &SignedIn, filter: &mut Filter) -> PageResult<Option<Html>> {
     let l = signed.l;
     let before = std::mem::take(&mut filter.chosen);
     if filter.service.trim().is_empty() {
@@ -77,7 +77,7 @@ async fn cases(
     token: &str,
     offices: &[v1::Office],
     team: &Team,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let l = signed.l;
     let first = filter.request(l, PAGE_SIZE)?;
     let order = first.order;
@@ -113,7 +113,7 @@ pub fn count(l: Language, counts: &v1::WorkCounts, number: u32) -> String {
     format!("{}{number}", if counts.exact { "" } else { l.t("не менее ", "at least ") })
 }
 
-fn summary(l: Language, filter: &Filter, counts: &v1::WorkCounts) -> Markup {
+fn summary(l: Language, filter: &Filter, counts: &v1::WorkCounts) -> Html {
     let address = |state: i32| Filter { state: state.to_string(), ..filter.clone() }.address();
     html! {
         h2 { (l.t("Найдено дел: ", "Cases found: ")) (count(l, counts, counts.total)) }

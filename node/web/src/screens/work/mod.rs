@@ -42,7 +42,7 @@ fn can_write(signed: &SignedIn) -> bool {
 }
 
 /// Renders a case's comments, and for a head the form that assigns it.
-pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
+pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Html {
     if !signed.has_editions() {
         return html! {};
     }

@@ -20,12 +20,12 @@ pub struct CaseTable<'a> {
 }
 
 /// Returns a case's number as printed, or the word for a case that has none.
-pub fn title(l: Language, number: &str) -> Markup {
+pub fn title(l: Language, number: &str) -> Html {
     html! { @if number.is_empty() { (l.t("черновик", "draft")) } @else { (labels::number(number)) } }
 }
 
 impl CaseTable<'_> {
-    pub fn render(&self, cases: &[v1::CaseSummary]) -> Markup {
+    pub fn render(&self, cases: &[v1::CaseSummary]) -> Html {
         let l = self.l;
         html! { @if !cases.is_empty() {
             table.cases.work {
@@ -39,7 +39,7 @@ impl CaseTable<'_> {
         } }
     }
 
-    fn row(&self, case: &v1::CaseSummary) -> Markup {
+    fn row(&self, case: &v1::CaseSummary) -> Html {
         let l = self.l;
         let office = self.offices.iter().find(|office| office.code == case.office);
         let offset = office.or(self.offices.first()).map_or(0, |office| office.utc_offset_minutes);

@@ -53,7 +53,7 @@ impl Team {
     }
 
     /// Renders the people as options of a drop-down list, each with their absence.
-    pub fn options(&self, l: Language) -> Markup {
+    pub fn options(&self, l: Language) -> Html {
         html! { @for person in &self.people {
             option value=(person.person_id) {
                 (person.name) @if let Some(absence) = self.absence(l, &person.person_id) { " (" (absence) ")" }

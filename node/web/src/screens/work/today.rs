@@ -24,7 +24,7 @@ async fn counts(signed: &SignedIn, filter: v1::WorkFilter) -> PageResult<v1::Wor
 }
 
 /// Renders one line about urgent work for the queue's page. A failure is only noted, because the queue must open.
-pub async fn reminder(signed: &SignedIn, office: &str) -> Markup {
+pub async fn reminder(signed: &SignedIn, office: &str) -> Html {
     let l = signed.l;
     let urgent = async { counts(signed, duties(signed, office, &Team::load(signed, office).await?)).await };
     let (counts, unread) =
@@ -51,7 +51,7 @@ pub async fn reminder(signed: &SignedIn, office: &str) -> Markup {
     html! { @if !items.is_empty() { p #reminder.note { a href="/today" { (items.join(" · ")) } } } }
 }
 
-pub async fn show(signed: SignedIn) -> PageResult<Markup> {
+pub async fn show(signed: SignedIn) -> PageResult<Html> {
     let (l, office) = (signed.l, signed.office()?);
     let team = Team::load(&signed, &office.code).await?;
     let all = duties(&signed, &office.code, &team);
@@ -133,7 +133,7 @@ pub async fn show(signed: SignedIn) -> PageResult<Markup> {
 }
 
 /// Renders the office's queues of work in the order in which a case passes them. Each leads to its list.
-fn queues(l: Language, counts: &v1::WorkCounts) -> Markup {
+fn queues(l: Language, counts: &v1::WorkCounts) -> Html {
     use CaseState::{
         Accepted, AtAuthority, Draft, Interagency, ReadyForIssue, Refused, ResultReceived, Suspended,
     };
@@ -160,7 +160,7 @@ fn drop_repeats(lists: &mut [v1::ListWorkResponse]) {
 
 /// Renders links to the internal requests and complaints that await this person. These lists need the cluster, so an
 /// offline office has no links.
-async fn other_work(signed: &SignedIn, office: &str) -> Markup {
+async fn other_work(signed: &SignedIn, office: &str) -> Html {
     let (l, is_head) = (signed.l, signed.is(Role::Head));
     let complaints = async {
         let request =
@@ -188,7 +188,7 @@ async fn other_work(signed: &SignedIn, office: &str) -> Markup {
 }
 
 /// Renders the number of cases of each officer in `duties`. Every number leads to its list.
-fn workloads(l: Language, duties: &v1::WorkFilter, counts: &v1::WorkCounts, team: &Team) -> Markup {
+fn workloads(l: Language, duties: &v1::WorkFilter, counts: &v1::WorkCounts, team: &Team) -> Html {
     let listed = team
         .people
         .iter()

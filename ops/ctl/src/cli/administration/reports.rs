@@ -259,7 +259,7 @@ fn report_table(report: &v1::GetReportResponse) -> String {
     let info = report.report.clone().unwrap_or_default();
     let mut rows = comfy_table::Table::new();
     let codes = report.group.iter().map(|one| &one.code).chain(info.columns.iter().map(|one| &one.code));
-    rows.load_preset(comfy_table::presets::NOTHING).set_header(codes);
+    rows.load_style(comfy_table::presets::NOTHING).set_header(codes);
     for row in report.rows.iter().chain(&report.total) {
         let keys = (0..report.group.len()).map(|index| match row.keys.get(index) {
             Some(key) if key.key.is_empty() => "-",

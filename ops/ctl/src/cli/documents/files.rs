@@ -5,6 +5,7 @@ use crate::cli::{
     output::{self, key_values, table},
 };
 use clap::Subcommand;
+use digest_io::IoWrapper;
 use okno_client::{CallOptions, v1};
 use sha2::{Digest as _, Sha256};
 use std::{
@@ -65,12 +66,12 @@ pub fn path_error(path: &Path) -> impl Fn(io::Error) -> Failure {
 
 /// Uploads the file at `path`, using its file name as the upload's name.
 pub async fn upload(session: &Session, office: &str, path: &Path) -> Result<v1::FileRef, Failure> {
-    let (mut file, mut hash) = (File::open(path).map_err(path_error(path))?, Sha256::new());
+    let (mut file, mut hash) = (File::open(path).map_err(path_error(path))?, IoWrapper(Sha256::new()));
     if !file.metadata().map_err(path_error(path))?.is_file() {
         return Err(Failure::Usage(format!("{}: expected a plain file", path.display())));
     }
     let size = io::copy(&mut file, &mut hash).map_err(path_error(path))?;
-    let (id, name) = (hex::encode(hash.finalize()), path.file_name().unwrap_or_default().to_string_lossy());
+    let (id, name) = (hex::encode(hash.0.finalize()), path.file_name().unwrap_or_default().to_string_lossy());
     let upload = v1::Upload { id: id.clone(), office: office.into(), size, name: name.into() };
     Ok(session.client.upload_from(upload, &id, file, |_| {}).await?)
 }

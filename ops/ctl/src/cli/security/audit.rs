@@ -85,7 +85,7 @@ fn moment(text: &str, days: i32) -> Result<i64, String> {
     let midnight = || {
         let day = ["%Y-%m-%d", "%d.%m.%Y"].iter().find_map(|form| Date::strptime(form, text).ok())?;
         let day = day.checked_add(jiff::Span::new().days(days)).ok().filter(|day| day.year() >= 1_970)?;
-        Some(day.to_zoned(TimeZone::UTC).ok()?.timestamp())
+        Some(day.to_zoned_datetime(TimeZone::UTC).ok()?.timestamp())
     };
     let at = text.parse::<Timestamp>().ok().or_else(midnight);
     at.map(Timestamp::as_second)

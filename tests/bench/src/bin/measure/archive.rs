@@ -209,7 +209,8 @@ async fn backup_and_rebuild(cluster: &mut Cluster) -> Value {
     }
     cluster.start_all();
     let leader = cluster.wait_ready().await.0;
-    let (admin, today) = (cluster.desk_at(leader, "admin", "dev"), jiff::Zoned::now().date().to_string());
+    let (admin, today) =
+        (cluster.desk_at(leader, "admin", "dev"), jiff::ZonedDateTime::now().date().to_string());
     let query =
         proto::ReportQuery { report: "cases".into(), from: today.clone(), to: today, ..Default::default() };
     let rebuilt = async {

@@ -16,7 +16,7 @@ const RATE: u32 = 100;
 
 /// Returns a table of cases in two offices and four states. A tenth of them are past their deadline.
 fn table(cases: u32) -> String {
-    let today = jiff::Zoned::now().date();
+    let today = jiff::ZonedDateTime::now().date();
     let day = |days: i64| (today + jiff::Span::new().days(days)).strftime("%d.%m.%Y").to_string();
     let rows = (0..cases).map(|n| {
         let office = [people::BUSY_OFFICE, people::QUIET_OFFICE][n as usize % 2];

@@ -27,7 +27,7 @@ impl Growth {
                 .into_iter()
                 .flatten()
                 .filter_map(|entry| entry.metadata().ok());
-            let sizes = Vec::from_iter(files.filter(std::fs::Metadata::is_file).map(|file| file.len()));
+            let sizes = Vec::from_iter(files.filter(|file| file.is_file()).map(|file| file.len()));
             let name = folder.file_name().unwrap_or_default().to_string_lossy();
             counts.insert(format!("files: {name}"), sizes.len() as u64);
             counts.insert(format!("files: {name}, kB"), sizes.iter().sum::<u64>() / 1_000);

@@ -110,7 +110,7 @@ impl Chart {
         std::iter::once(point.label.clone()).chain(entries).collect()
     }
 
-    fn figure(&self, class: &str, keys: Markup, drawing: Markup) -> Markup {
+    fn figure(&self, class: &str, keys: Html, drawing: Html) -> Html {
         html! {
             figure class=(format!("drawn {class}")) {
                 figcaption { (self.title) }
@@ -121,13 +121,13 @@ impl Chart {
         }
     }
 
-    fn keys(&self) -> Markup {
+    fn keys(&self) -> Html {
         html! { @if self.series.len() > 1 {
             @for (place, name) in self.series.iter().enumerate() { span { i class=(format!("s{place}")) {} (name) } }
         } }
     }
 
-    fn horizontal(&self, bar: impl Fn(&Point) -> Markup) -> Markup {
+    fn horizontal(&self, bar: impl Fn(&Point) -> Html) -> Html {
         html! { ul { @for mark in &self.points { li {
             @let row = html! { span.name { (mark.label) } span.bars { (bar(mark)) } };
             @if let Some(opens) = &mark.url { a href=(opens) { (row) } } @else { div { (row) } }
@@ -135,7 +135,7 @@ impl Chart {
     }
 
     /// Renders horizontal bars, which leave room for long names.
-    pub fn bars(&self) -> Markup {
+    pub fn bars(&self) -> Html {
         let top = self.top();
         let bar = |point: &Point| {
             html! { @for (place, (name, value)) in self.series.iter().zip(&point.values).enumerate() {
@@ -159,7 +159,7 @@ impl Chart {
 
     /// Renders actual values against a plan: the second series as a bar inside the outline of the first. `of`
     /// is the word between the two values.
-    pub fn against_plan(&self, of: &str) -> Markup {
+    pub fn against_plan(&self, of: &str) -> Html {
         let top = self.top();
         let bar = |point: &Point| {
             let value = |place: usize| point.values.get(place).and_then(Option::as_ref);
@@ -178,7 +178,7 @@ impl Chart {
     }
 
     /// Renders a time series: as columns if there are few points, and as lines otherwise.
-    pub fn time_series(&self) -> Markup {
+    pub fn time_series(&self) -> Html {
         let ticks = ticks(self.top());
         let top = ticks.last().copied().unwrap_or(1.0);
         let y = |number: f64| (MARGIN_TOP + HEIGHT * (1.0 - number / top)).round();
@@ -222,7 +222,7 @@ impl Chart {
 
     /// Renders the series as lines. SVG paths do not support percentages, so they are drawn in a nested SVG,
     /// with two units per point, that is stretched to the full width.
-    fn lines(&self, y: impl Fn(f64) -> f64) -> Markup {
+    fn lines(&self, y: impl Fn(f64) -> f64) -> Html {
         let path = |series: usize| {
             let (mut path, mut down) = (String::new(), false);
             for (place, point) in self.points.iter().enumerate() {
@@ -244,7 +244,7 @@ impl Chart {
 
     /// Renders the first series as a heat map. `down` and `across` label the rows and columns, and
     /// `less_more` the two ends of the legend. The points must be in row-major order, one per cell.
-    pub fn heat(&self, down: &[&str], across: &[String], less_more: [&str; 2]) -> Markup {
+    pub fn heat(&self, down: &[&str], across: &[String], less_more: [&str; 2]) -> Html {
         let top = self.top();
         let width = (1.0 - NAMES / 100.0) / across.len().max(1) as f64;
         let x = |column: usize, within: f64| percent(NAMES / 100.0 + (column as f64 + within) * width);
@@ -273,7 +273,7 @@ impl Chart {
     }
 }
 
-fn linked(point: &Point, drawn: Markup) -> Markup {
+fn linked(point: &Point, drawn: Html) -> Html {
     html! { @if let Some(opens) = &point.url { a href=(opens) tabindex="-1" { (drawn) } } @else { g { (drawn) } } }
 }
 

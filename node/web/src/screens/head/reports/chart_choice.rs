@@ -32,7 +32,7 @@ fn weekdays(l: Language) -> Vec<&'static str> {
     l.t("Пн Вт Ср Чт Пт Сб Вс", "Mo Tu We Th Fr Sa Su").split(' ').collect()
 }
 
-pub fn charts(figures: &ReportView<'_>) -> Markup {
+pub fn charts(figures: &ReportView<'_>) -> Html {
     let columns = &figures.report.columns;
     let mut by_unit: Vec<Vec<usize>> = Vec::new();
     for index in figures.charted().into_iter().filter(|_| !figures.params.by.is_empty()) {
@@ -60,7 +60,7 @@ impl ChartBuilder<'_> {
         self.indexes.iter().map(|index| &self.view.report.columns[*index])
     }
 
-    fn markup(mut self) -> Markup {
+    fn markup(mut self) -> Html {
         let (view, l) = (self.view, self.l);
         let by: Vec<&str> = view.params.by.iter().map(String::as_str).collect();
         let plan = self.columns().position(|column| column.code == "plan");
@@ -175,7 +175,7 @@ impl ChartBuilder<'_> {
         )
     }
 
-    fn week(&self, hour_first: bool) -> Markup {
+    fn week(&self, hour_first: bool) -> Html {
         let (rows, hours) = (self.rows(), self.hours(usize::from(!hour_first)));
         let cells = ["1", "2", "3", "4", "5", "6", "7"]
             .into_iter()

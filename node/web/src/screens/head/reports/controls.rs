@@ -113,7 +113,7 @@ impl Page {
     }
 
     /// Renders the active filters, each as a link that removes it.
-    pub async fn filters(&self, suffix: &str) -> Markup {
+    pub async fn filters(&self, suffix: &str) -> Html {
         let l = self.signed.l;
         let mut set = Vec::new();
         // Iterate over the report's dimensions to bound the work, because a URL may contain any number of
@@ -134,7 +134,7 @@ impl Page {
     }
 
     /// Renders the period links and the form for dates, grouping and filters.
-    pub fn choices(&self) -> Markup {
+    pub fn choices(&self) -> Html {
         let (l, params) = (self.signed.l, &self.params);
         let period = self.period().ok().filter(|_| !params.period.is_empty());
         let typed = |day: Date| time::day(&day.to_string());
@@ -188,7 +188,7 @@ impl Page {
 
     /// Converts a refusal into an inline message, so that the controls stay visible and another choice can be
     /// tried.
-    pub fn inline_refusal(&self, content: PageResult<Markup>) -> PageResult<Markup> {
+    pub fn inline_refusal(&self, content: PageResult<Html>) -> PageResult<Html> {
         match content {
             Err(error) if error.status == http::StatusCode::UNPROCESSABLE_ENTITY => {
                 Ok(note(self.signed.l, false, &error.text))
@@ -197,7 +197,7 @@ impl Page {
         }
     }
 
-    pub fn frame(&self, warnings: Markup, content: Markup) -> Markup {
+    pub fn frame(&self, warnings: Html, content: Html) -> Html {
         let l = self.signed.l;
         let whose = match self.office() {
             Some(office) => &office.name,

@@ -9,7 +9,7 @@ pub async fn show(
     signed: SignedIn,
     Path(report): Path<String>,
     Query(pairs): QueryPairs,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let page = Page::read(signed, &report, pairs).await?;
     let back = page.params.with(|params| params.column.clear()).address("");
     let content = html! {
@@ -23,7 +23,7 @@ pub async fn show(
 /// An optional column of the facts table: its title and an accessor.
 type OptionalColumn = (&'static str, fn(&v1::ReportFact) -> &Option<v1::ReportKey>);
 
-async fn list(page: &Page) -> PageResult<Markup> {
+async fn list(page: &Page) -> PageResult<Html> {
     let (l, params) = (page.signed.l, &page.params);
     let request = v1::ListReportFactsRequest {
         query: Some(page.query()?),
@@ -76,7 +76,7 @@ async fn list(page: &Page) -> PageResult<Markup> {
 
 /// Renders the subject of a fact. Cases and complaints are links for heads, who work in their office.
 /// Administrators and auditors see only their numbers.
-fn subject(signed: &SignedIn, fact: &v1::ReportFact) -> Markup {
+fn subject(signed: &SignedIn, fact: &v1::ReportFact) -> Html {
     let l = signed.l;
     let (label, url) = if !fact.complaint_id.is_empty() {
         (l.t("Жалоба", "Complaint").to_owned(), format!("/complaints/{}", fact.complaint_id))

@@ -40,7 +40,7 @@ pub fn routes() -> Pages {
 /// An extractor for a URL's query parameters, in their original order.
 type QueryPairs = Query<Vec<(String, String)>>;
 
-async fn list(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
+async fn list(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Html> {
     let l = signed.l;
     let (found, warnings) = tokio::join!(
         signed.call(v1::ListReportsRequest::default()),
@@ -62,7 +62,7 @@ async fn list(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<M
     Ok(layout(&signed, &query.office, title, html! { (title) }, warnings, content))
 }
 
-fn icon(chart: ReportChart) -> Markup {
+fn icon(chart: ReportChart) -> Html {
     let path = match chart {
         ReportChart::Bars => "M4 6h16M4 12h11M4 18h6",
         ReportChart::Lines => "M3 18l6-8 5 5 7-9",

@@ -21,7 +21,7 @@ pub async fn show(
     signed: SignedIn,
     Path(report): Path<String>,
     Query(pairs): QueryPairs,
-) -> PageResult<Markup> {
+) -> PageResult<Html> {
     let page = Page::read(signed, &report, pairs).await?;
     let (figures, warnings) = tokio::join!(
         report_body(&page),
@@ -31,7 +31,7 @@ pub async fn show(
     Ok(page.frame(warnings, content))
 }
 
-async fn report_body(page: &Page) -> PageResult<Markup> {
+async fn report_body(page: &Page) -> PageResult<Html> {
     let found = page.signed.call(v1::GetReportRequest { read: None, query: Some(page.query()?) }).await?;
     let mut norm = NORM;
     if let Some(office) = page.office().filter(|_| page.report.columns.iter().any(chart_choice::is_wait)) {
@@ -114,12 +114,12 @@ impl ReportView<'_> {
         }
     }
 
-    fn cell(&self, row: &v1::ReportRow, place: usize, column: &v1::ReportColumn) -> Markup {
+    fn cell(&self, row: &v1::ReportRow, place: usize, column: &v1::ReportColumn) -> Html {
         let text = number(self.page.signed.l, column.unit(), value(row, place));
         html! { @if let Some(facts) = self.facts(row, place) { a href=(facts) { (text) } } @else { span.nought[value(row, place).is_none_or(|value| value == 0.0)] { (text) } } }
     }
 
-    fn markup(&self) -> Markup {
+    fn markup(&self) -> Html {
         let l = self.page.signed.l;
         let total = self.found.total.clone().unwrap_or_default();
         // Charted columns matter most, so their totals come first regardless of table order.
@@ -151,7 +151,7 @@ impl ReportView<'_> {
         }
     }
 
-    fn corrections(&self) -> Markup {
+    fn corrections(&self) -> Html {
         let (l, all) = (self.page.signed.l, &self.found.corrections);
         let describe = |one: &v1::ReportCorrection| match l {
             crate::ui::Language::Russian => format!(
@@ -169,7 +169,7 @@ impl ReportView<'_> {
         } } }
     }
 
-    fn table(&self, total: &v1::ReportRow) -> Markup {
+    fn table(&self, total: &v1::ReportRow) -> Html {
         let (l, columns) = (self.page.signed.l, &self.report.columns);
         let rows = self.rows(self.charted().first().copied());
         let pages = rows.len().div_ceil(ROWS).max(1);

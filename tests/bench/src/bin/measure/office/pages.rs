@@ -119,7 +119,7 @@ async fn visit(kiosk: &mut Tab, tab: &mut Tab, visitor: u32) {
 
 async fn scan(officer: &Desk, page: &[u8], took: &mut Vec<Duration>) {
     let mut pace = tokio::time::interval(SCAN_EVERY);
-    for number in 100_000.. {
+    for number in 100_000..=u32::MAX {
         pace.tick().await;
         let case = officer.call(desk::open(OFFICE, number)).await.expect("a case").case_id;
         let (document, began) = (officer.add(&case, "scan").await.expect("a document"), Instant::now());
