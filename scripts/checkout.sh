@@ -8,9 +8,9 @@ set -eu
 note=$1/last-clone
 here=$(pwd -P)
 built=""
-# Cargo stores fingerprints in each profile's folder.
-for fingerprints in "$1"/*/.fingerprint "$1"/lint/*/.fingerprint; do
-    [ ! -d "$fingerprints" ] || built=yes
+# Cargo keeps what it has compiled in each profile's folder.
+for compiled in "$1"/*/build "$1"/lint/*/build; do
+    [ ! -d "$compiled" ] || built=yes
 done
 if [ -n "$built" ] && [ "$(cat "$note" 2>/dev/null || true)" != "$here" ]; then
     echo "setup: $1 was last used by another clone; this one's crates are built anew"

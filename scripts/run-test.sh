@@ -5,7 +5,8 @@ set -eu
 shopt -s inherit_errexit
 
 here=${0%/*}
-target=${1%/*/deps/*}
+# A test is <target>/<profile>/build/<package>/<hash>/out/<name>.
+target=${1%/*/build/*/*/out/*}
 
 # Usage: compiled SOURCE FLAGS... Prints the path of a C helper, which is compiled once for each version of its source.
 compiled() {

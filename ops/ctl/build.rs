@@ -9,10 +9,10 @@ use std::{
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo:rerun-if-changed=build.rs");
     let out = PathBuf::from(env::var("OUT_DIR")?);
-    // Take the profile from `OUT_DIR` (`target/<profile>/build/<package>/out`), because cargo's PROFILE only
+    // Take the profile from `OUT_DIR` (`target/<profile>/build/<package>/<hash>/out`), because cargo's PROFILE only
     // distinguishes release from debug.
     let profile =
-        out.ancestors().nth(3).and_then(Path::file_name).and_then(|n| n.to_str()).unwrap_or("unknown");
+        out.ancestors().nth(4).and_then(Path::file_name).and_then(|n| n.to_str()).unwrap_or("unknown");
     println!("cargo:rustc-env=OKNO_PROFILE={profile}");
     Ok(())
 }

@@ -9,8 +9,7 @@ pub fn faulty() -> PathBuf {
     if let Some(path) = std::env::var_os("OKNO_FAULTY_BIN") {
         return path.into();
     }
-    let test = std::env::current_exe().expect("a running program has a file");
-    let folder = test.ancestors().nth(2).expect("<target>/<profile>/deps/<test>");
+    let folder = crate::cluster::programs_folder();
     let profile = folder.file_name().and_then(|name| name.to_str()).expect("the folder of a profile");
     let mut cargo = Command::new(env!("CARGO"));
     cargo

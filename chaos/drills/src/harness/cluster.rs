@@ -104,11 +104,18 @@ pub fn binary_path(name: &str) -> PathBuf {
     if let Some(folder) = std::env::var_os("OKNO_BIN_DIR") {
         return Path::new(&folder).join(name);
     }
-    // <target>/<profile>/deps/<test> → <target>/<profile>/<name>
+    programs_folder().join(name)
+}
+
+/// Returns the folder of the running program, or for a test that of its profile's programs.
+pub fn programs_folder() -> PathBuf {
     let own = std::env::current_exe().expect("a running program has a file");
-    match own.parent() {
-        Some(folder) if folder.ends_with("deps") => folder.with_file_name(name),
-        _ => own.with_file_name(name),
+    // A test is <target>/<profile>/build/<package>/<hash>/out/<name>.
+    match Vec::from_iter(own.ancestors().skip(1))[..] {
+        [out, _, _, build, profile, ..] if out.ends_with("out") && build.ends_with("build") => {
+            profile.to_owned()
+        }
+        _ => own.with_file_name(""),
     }
 }
 

@@ -83,7 +83,7 @@ fn assert_nothing_readable(server: &OfficeServer, reception: &Reception) {
     let varied = |piece: &&[u8]| piece.iter().collect::<BTreeSet<_>>().len() > 12;
     let pieces: BTreeSet<&[u8]> = [SCAN, reception.sheet.as_bytes()]
         .iter()
-        .flat_map(|all| all.as_chunks::<32>().0.iter().filter(varied))
+        .flat_map(|all| all.as_chunks::<32>().0.iter().map(|piece| &piece[..]).filter(varied))
         .collect();
     assert!(pieces.len() > 100);
     let mut found = vec![("the log".to_owned(), server.log().into_bytes())];
