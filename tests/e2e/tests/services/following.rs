@@ -29,7 +29,7 @@ async fn the_draft(cluster: &Cluster) -> v1::Case {
     officer.case(&drafts[0].case_id).await.unwrap()
 }
 
-async fn resume(clerk: &Tab) -> Page {
+pub(super) async fn resume(clerk: &Tab) -> Page {
     let list = get(clerk, "/reception/parked").await;
     let source = list.source();
     let link =

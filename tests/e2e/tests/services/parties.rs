@@ -75,3 +75,32 @@ async fn steps_corrections_and_imports_warn_about_expired_documents() {
     });
     assert_eq!(expired(&officer.step(&opened.case_id, issue).await.unwrap().warnings), ["authority"]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_correction_warns_until_every_case_of_its_complex_request_has_it() {
+    let cluster = Cluster::start(1).await;
+    okno_e2e::queue::wait_level(&cluster).await;
+    let officer = cluster.officer();
+    let first = okno_e2e::receipts::accepted(&officer, 1, "").await;
+    let open = v1::OpenCaseRequest {
+        applicants: first.applicants.clone(),
+        ..okno_e2e::desk::open(&first.office, 1)
+    };
+    let second = officer.call(open).await.unwrap().case_id;
+    let join = v1::JoinComplexRequestRequest {
+        case_id: second.clone(),
+        with_case_id: first.case_id.clone(),
+        ..Default::default()
+    };
+    officer.call(join).await.unwrap();
+    officer.step(&second, v1::advance_case_request::Step::Accept(Default::default())).await.unwrap();
+    let mut applicants = first.applicants;
+    let Some(v1::applicant::Kind::Person(person)) = &mut applicants[0].kind else { panic!("{applicants:?}") };
+    person.name.as_mut().unwrap().first_name = "Алла".into();
+    for (case_id, is_warned) in [(second, true), (first.case_id, false)] {
+        let correction =
+            v1::CorrectApplicantsRequest { case_id, applicants: applicants.clone(), ..Default::default() };
+        let warnings = officer.call(correction).await.unwrap().warnings;
+        assert_eq!(warnings.contains(&"COMPLEX_UNCORRECTED".to_owned()), is_warned, "{warnings:?}");
+    }
+}

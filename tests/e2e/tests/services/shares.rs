@@ -4,15 +4,17 @@ use super::{
     entrances::{FEE, head, put},
     receptions::{centre, enter_visitor, submit},
 };
-use crate::support::sale;
-use okno_client::v1::{self, CaseState};
+use crate::{documents::registers::oknoctl, support::sale};
+use okno_client::v1::{self, CaseState, advance_case_request::Step};
 use okno_e2e::{
     cluster::Cluster,
+    desk,
     pages::{Page, Request, Tab},
-    people::QUIET_OFFICE,
+    people::{self, QUIET_OFFICE},
 };
 
 const RIGHTS: &str = "rosreestr.rights";
+const OTHER_KBK: &str = "18810807100018034110";
 const SECOND_OBJECT: (&str, &str) = ("objects", "42:00:0000001:2");
 
 async fn post(clerk: &Tab, step: &str, typed: &[(&str, &str)]) -> Page {
@@ -31,7 +33,7 @@ async fn begin(objects: &[(&str, &str)]) -> (Cluster, Tab) {
     let mut rights = found.service.unwrap();
     rights.fee.as_mut().unwrap().payee = Some(sale::payee());
     sale::publish(&admin, rights, found.form_json).await;
-    for (code, kbk) in [("test.same", sale::payee().kbk), ("test.other", "18810807100018034110".into())] {
+    for (code, kbk) in [("test.same", sale::payee().kbk), ("test.other", OTHER_KBK.into())] {
         let payee = Some(v1::FeePayee { kbk, ..sale::payee() });
         let fee =
             Some(v1::Fee { name: sale::text("Пошлина"), kopecks: FEE, payee, ..Default::default() });
@@ -173,10 +175,106 @@ async fn the_clerk_sees_before_the_acceptance_that_a_payment_stays_behind() {
         } else {
             post(&clerk, "applicant", &[("first_name", "Инна"), ("document", "0000 000002")]).await;
         }
-        post(&clerk, "documents", &[]).await;
-        let page = post(&clerk, "check", &[]).await;
+        let mut page = post(&clerk, "documents", &[]).await;
+        // Only the submission finds that the applicant is another one.
+        if !is_refunded {
+            page = post(&clerk, "check", &[]).await;
+        }
         assert!(page.url.path() == "/reception/check" && !page.source().contains("Уже зачтено"), "{page:?}");
         post(&clerk, "check", &[]).await;
         assert_eq!(sums(&cluster, CaseState::Accepted).await, [(4000, 0)]);
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_correction_in_a_dropped_case_reaches_the_new_one() {
+    for (button, reference) in [("print", "КВ-1"), ("", "КВ-7")] {
+        let (cluster, clerk) = begin(&[]).await;
+        post(&clerk, "fee", &[("fee_reference", "КВ-1"), ("fee_paid", "3000"), ("go", button)]).await;
+        submit(&clerk, &clerk.send(Request::get("/reception/check")).await, "/reception/print", &[]).await;
+        post(&clerk, "service", &[("service", "test.same")]).await;
+        let dropped = cases(&cluster, CaseState::Withdrawn).await.remove(0).case_id;
+        let correction =
+            v1::PutPaymentRequest { replaces: "КВ-1".into(), ..put(&dropped, reference, 30_000) };
+        cluster.officer().call(correction).await.unwrap();
+        post(&clerk, "documents", &[]).await;
+        post(&clerk, "check", &[]).await;
+        assert_eq!(sums(&cluster, CaseState::Accepted).await, [(3700, 0)], "{reference}");
+        assert_eq!(sums(&cluster, CaseState::Withdrawn).await, [(0, 0)], "{reference}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_object_that_comes_back_leaves_no_draft_behind() {
+    let (cluster, clerk) = begin(&[SECOND_OBJECT]).await;
+    for objects in ["42:00:0000001:3", "42:00:0000001:4;42:00:0000001:2"] {
+        submit(&clerk, &clerk.send(Request::get("/reception/check")).await, "/reception/print", &[]).await;
+        post(&clerk, "application", &[("objects", objects)]).await;
+    }
+    post(&clerk, "check", &[]).await;
+    assert_eq!(cases(&cluster, CaseState::Accepted).await.len(), 3);
+    assert_eq!(cases(&cluster, CaseState::Draft).await, []);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn money_moves_to_the_payee_that_its_slip_named() {
+    for (service, moved) in [("test.other", FEE), ("test.same", 0)] {
+        let (cluster, _) = begin(&[]).await;
+        let (admin, officer) = (cluster.admin(), cluster.officer());
+        let open = async |service: &str| {
+            let request = v1::OpenCaseRequest { service: service.into(), ..desk::open(QUIET_OFFICE, 1) };
+            officer.call(request).await.unwrap().case_id
+        };
+        let plain = sale::plain(&admin, "test.moving", v1::Route::Authority).await;
+        let publish = async |kbk: String| {
+            let payee = Some(v1::FeePayee { kbk, ..sale::payee() });
+            let fee =
+                Some(v1::Fee {
+                    name: sale::text("Пошлина"), kopecks: FEE, payee, ..Default::default()
+                });
+            sale::publish(&admin, v1::Service { fee, ..plain.clone() }, String::new()).await;
+        };
+        publish(sale::payee().kbk).await;
+        let case_id = open("test.moving").await;
+        officer.step(&case_id, Step::Accept(Default::default())).await.unwrap();
+        publish(OTHER_KBK.into()).await;
+        officer.call(put(&case_id, "КВ-1", FEE)).await.unwrap();
+        let annul =
+            v1::AnnulCaseRequest { meta: None, case_id: case_id.clone(), reason: "Ошибка".into() };
+        head(&cluster).call(annul).await.unwrap();
+        let request = v1::MoveCaseRequest { meta: None, case_id, draft_id: open(service).await };
+        assert_eq!(officer.call(request).await.unwrap().paid_kopecks, moved, "{service}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_successor_adds_an_object_to_a_reception_that_it_has_inherited() {
+    let (cluster, clerk) = begin(&[]).await;
+    pay_in_part(&clerk).await;
+    submit(&clerk, &clerk.send(Request::get("/reception/check")).await, "/reception/park", &[]).await;
+    let admin = cluster.admin();
+    for person_id in [people::OFFICER, people::HEAD].map(String::from) {
+        let request = v1::GetPersonRequest { person_id, ..Default::default() };
+        let person = admin.call(request).await.unwrap().person.unwrap();
+        let moved = v1::OfficePerson { offices: vec![people::BUSY_OFFICE.into()], ..person };
+        admin.call(v1::PutPersonRequest { meta: None, person: Some(moved) }).await.unwrap();
+    }
+    for window in people::windows().into_iter().filter(|window| window.office == QUIET_OFFICE) {
+        let removal = v1::RemoveWindowRequest { meta: None, office: window.office, number: window.number };
+        admin.call(removal).await.unwrap();
+    }
+    let successor = [QUIET_OFFICE, "--successor", people::BUSY_OFFICE];
+    oknoctl(&cluster, "--yes directory office remove", &successor).unwrap();
+
+    let clerk = Tab::open(&cluster, 1);
+    clerk.sign_in(people::OFFICER).await;
+    let of = super::following::resume(&clerk).await.url.query().unwrap_or_default().to_owned();
+    let page = clerk.send(Request::get(&format!("/reception/application?{of}"))).await;
+    let page = submit(&clerk, &page, "/reception/application", &[SECOND_OBJECT]).await;
+    let page = submit(&clerk, &page, "/reception/documents", &[]).await;
+    let page = submit(&clerk, &page, "/reception/check", &[]).await;
+    let id =
+        page.url.path().split('/').nth(2).filter(|id| *id != "check").unwrap_or_else(|| panic!("{page:?}"));
+    let case = cluster.officer().case(id).await.unwrap();
+    assert_eq!((case.state(), case.fee.unwrap().paid_kopecks), (CaseState::Accepted, 150_000));
 }

@@ -28,6 +28,8 @@ reasons! {
         "У нового участника остались сведения прежнего" "A new party has details of the person whom it replaced. This is only a warning";
     EXEMPTION_REMOVED FailedPrecondition
         "Плательщик сменился, льгота снята" "The payer has changed, so the exemption was removed. This is only a warning";
+    COMPLEX_UNCORRECTED FailedPrecondition
+        "В другом деле комплексного запроса остались прежние сведения" "Another case of the complex request keeps the earlier details. This is only a warning";
     PAYER_CHANGED FailedPrecondition
         "Плательщик сменился, а в деле записан прежний платёж" "The payer has changed, and the case keeps the earlier payment. This is only a warning";
     REQUEST_UNCHECKED FailedPrecondition

@@ -357,7 +357,7 @@ impl WriteCall {
     ) -> Result<(Reply, Option<v1::WriteMeta>)> {
         let is_about_fee = matches!(reply, Reply::FeeRecorded(_) | Reply::Judged { .. });
         let states_verdict = is_about_fee || matches!(reply, Reply::Submitted { .. });
-        // Any other command may claim a payment again, as the revocation of an annulment does.
+        // Any other command may claim a payment again, as the revocation of a draft's withdrawal does.
         if !states_verdict && (!self.can_judge() || self.case(id).map_err(unknown)?.payments().is_empty()) {
             return Ok((reply, meta));
         }

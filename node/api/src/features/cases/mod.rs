@@ -58,6 +58,14 @@ impl Backend {
         if in_replica { Ok(()) } else { Err(crate::platform::link_needed()) }
     }
 
+    /// Reads a case once this node has applied a write to it.
+    async fn case_after(&self, id: &str, meta: Option<&v1::WriteMeta>) -> Result<Case> {
+        self.wait_for_commit(meta.map_or(0, |meta| meta.applied_index)).await?;
+        self.stored_case(&case_ref(id)?.id)
+    }
+}
+
+impl Call {
     /// Returns the command that corrects a case's parties, and the warnings that its reply will lack.
     fn correction(
         &self,
@@ -70,6 +78,11 @@ impl Backend {
             .map(|case| case.complete_correction(&mut applicants, &ids))
             .unwrap_or_default();
         warnings.extend(people::doubts(&applicants));
+        if let Some(case) = case.filter(|_| !crate::access::grants::is_outside(self.caller()))
+            && self.cases_beside(case)?.iter().any(|other| case.leaves_uncorrected(other, &applicants))
+        {
+            warnings.push(okno_domain::refusal::COMPLEX_UNCORRECTED.code.to_owned());
+        }
         let refilled =
             match case.zip(applicants.first()).map(|(case, first)| self.refilled(case, first)).transpose()? {
                 Some(Checked::Yes(refilled)) => Some(refilled),
@@ -82,14 +95,6 @@ impl Backend {
         Ok((Command::CorrectApplicants { applicants, reason: message.reason, refilled, ids }, warnings))
     }
 
-    /// Reads a case once this node has applied a write to it.
-    async fn case_after(&self, id: &str, meta: Option<&v1::WriteMeta>) -> Result<Case> {
-        self.wait_for_commit(meta.map_or(0, |meta| meta.applied_index)).await?;
-        self.stored_case(&case_ref(id)?.id)
-    }
-}
-
-impl Call {
     /// Refuses a filter that names an unknown office or officer. Call it only after the list came back empty,
     /// because an entry removed from the directory may still have cases.
     async fn expect_known(&self, filter: &CaseFilter) -> Result<()> {

@@ -27,7 +27,7 @@ pub fn routes(routes: &mut Routes) {
 impl Call {
     /// Returns the accepted cases of the complex request that `case` belongs to. An office that only holds the paper
     /// of this case gets none, because it may not read the others.
-    fn cases_beside(&self, case: &Case) -> Result<Vec<Case>> {
+    pub(crate) fn cases_beside(&self, case: &Case) -> Result<Vec<Case>> {
         if !self.scope()?.covers(&case.head().office) {
             return Ok(Vec::new());
         }

@@ -16,6 +16,10 @@ fn wording(l: Language, warning: &str) -> Option<&'static str> {
             "Плательщик сменился, поэтому льгота снята.",
             "The payer has changed, so the exemption was removed.",
         ),
+        reason::COMPLEX_UNCORRECTED => l.t(
+            "В других делах комплексного запроса остались прежние сведения. Исправьте их и там, а потом напечатайте расписку.",
+            "Other cases of the complex request keep the earlier details. Correct those too, and then print the receipt.",
+        ),
         reason::PAYER_CHANGED => l.t(
             "Плательщик сменился, а в деле записан прежний платёж. Проверьте его на вкладке «Пошлина».",
             "The payer has changed, and the case keeps the earlier payment. Check it on the Fee tab.",

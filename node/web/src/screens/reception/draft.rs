@@ -106,6 +106,7 @@ where
             Query::<DraftQuery>::try_from_uri(&parts.uri).map(|Query(query)| query.of).unwrap_or_default();
         let mut reception = Self::open(signed, of).await.map_err(AuthRejection::Error)?;
         following::follow(&mut reception).await.map_err(AuthRejection::Error)?;
+        super::shares::follow(&mut reception).await.map_err(AuthRejection::Error)?;
         super::fee::follow_payer(&mut reception).await.map_err(AuthRejection::Error)?;
         Ok(reception)
     }
@@ -240,8 +241,10 @@ impl Reception {
     pub fn revision(&self) -> String {
         let mut reviewed = self.stored.clone();
         // A page of the previous release has a revision without `answers_for`.
-        reviewed
-            .retain(|name, _| ![ISSUING_OFFICE, "key", "answers_for"].contains(&name) && !is_reserved(name));
+        reviewed.retain(|name, _| {
+            ![ISSUING_OFFICE, "key", "answers_for"].contains(&name)
+                && (name == super::shares::CARRIED || !is_reserved(name))
+        });
         hex::encode(&Sha256::digest(reviewed.text())[..8])
     }
 

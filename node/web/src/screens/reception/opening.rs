@@ -75,9 +75,11 @@ fn has(list: &str, item: &str) -> bool {
     list.split(' ').any(|one| one == item)
 }
 
+/// Submits each case, and adds its id to `reached`, so that the caller knows them although a later one fails.
 async fn submit(
     reception: &Reception,
     contents: &Contents,
+    reached: &mut Vec<String>,
 ) -> PageResult<Vec<v1::SubmitApplicationResponse>> {
     let (Chosen { service, form, .. }, key) = (&contents.chosen, reception.fields.get("key"));
     let (entries, note) = (contents.documents.iter().cloned(), Note::of(&reception.fields));
@@ -115,9 +117,29 @@ async fn submit(
             batch: if count > 1 { key } else { "" }.to_owned(),
             ..Default::default()
         };
-        stored.push(reception.signed.call(request).await?);
+        let reply = reception.signed.call(request).await?;
+        reached.push(reply.case_id.clone());
+        stored.push(reply);
     }
     Ok(stored)
+}
+
+/// Returns true if a submission has met a case that was withdrawn, or has needed a further case in an office that has closed. A case
+/// that was turned away ends the reception instead.
+async fn needs_new_cases(
+    reception: &Reception,
+    stored: &PageResult<Vec<v1::SubmitApplicationResponse>>,
+) -> PageResult<bool> {
+    let withdrawn = match stored {
+        Ok(all) => all.iter().find(|one| one.state() == CaseState::Withdrawn).map(|one| &one.case_id),
+        Err(error) if error.is(reason::OFFICE_CLOSED) => {
+            return Ok(!["", &reception.office.code].contains(&Note::of(&reception.fields).office()));
+        }
+        Err(error) => error.details.get("case").filter(|_| error.is(reason::CASE_STEP_IMPOSSIBLE)),
+    };
+    let Some(id) = withdrawn else { return Ok(false) };
+    let case = visits::case(&reception.signed, id).await?;
+    Ok(case.state() == CaseState::Withdrawn && !case.acceptance_refused)
 }
 
 /// Stores the draft in its cases, of which there is at least one. The caller passes a refusal to [`refused`].
@@ -130,19 +152,19 @@ pub async fn store(
     if !reception.fields.has("key") && (!reception.fields.has("opened") || contents.answers.len() > 1) {
         reception.record([("key", forms::new_id())]).await?;
     }
-    let mut stored = submit(reception, contents).await;
-    // Somebody may have withdrawn the case on its own page. One that was turned away ends the reception instead.
-    let withdrawn = match &stored {
-        Ok(all) => all.iter().find(|one| one.state() == CaseState::Withdrawn).map(|one| one.case_id.clone()),
-        Err(error) => error.details.get("case").filter(|_| error.is(reason::CASE_STEP_IMPOSSIBLE)).cloned(),
-    };
-    if let Some(id) = withdrawn {
-        let case = visits::case(&reception.signed, &id).await?;
-        if case.state() == CaseState::Withdrawn && !case.acceptance_refused {
-            withdraw(reception, true).await?;
-            reception.record([("key", forms::new_id())]).await?;
-            stored = submit(reception, contents).await;
+    let mut reached = Vec::new();
+    let mut stored = submit(reception, contents, &mut reached).await;
+    if needs_new_cases(reception, &stored).await? {
+        let known = ["opened", "opened_all"].map(|name| reception.fields.get(name)).join(" ");
+        let mut all = Vec::new();
+        for id in known.split_whitespace().chain(reached.iter().map(String::as_str)) {
+            all.extend((!all.contains(&id)).then_some(id));
         }
+        let first = all.first().copied().unwrap_or_default().to_owned();
+        reception.record([("opened", first), ("opened_all", all.join(" "))]).await?;
+        withdraw(reception, true).await?;
+        reception.record([("key", forms::new_id())]).await?;
+        stored = submit(reception, contents, &mut reached).await;
     }
     let stored = stored?;
     let ids = Vec::from_iter(stored.iter().map(|one| one.case_id.as_str())).join(" ");

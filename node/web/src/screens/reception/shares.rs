@@ -206,29 +206,50 @@ fn destination(service: &v1::Service) -> Option<Destination<'_>> {
     Some(Destination { authority: &service.authority.as_ref()?.code, inn_and_kbk })
 }
 
-/// Leaves the reception with the payments that count for the service which replaces its present one.
+async fn is_paid_alike(reception: &Reception, code: &str, new: &v1::Service) -> PageResult<bool> {
+    let old = service::of(&reception.signed, code).await?;
+    Ok(destination(&old).zip(destination(new)).is_some_and(|(old, new)| old.is_same(new)))
+}
+
+/// Clears the typed payment before a change of service, unless it counts for the new one and no dropped case has it as it is typed.
 pub async fn keep_for(reception: &mut Reception, new: &v1::Service) -> PageResult<()> {
     let names = ["fee_reference", "fee_paid", "fee_checked", "fee_slip", "fee_reused", CARRIED];
-    if !names.iter().chain([&DROPPED]).any(|name| reception.fields.has(name)) {
+    if !names.iter().any(|name| reception.fields.has(name)) {
         return Ok(());
     }
-    let is_paid_alike = async |code: &str| {
-        let old = service::of(&reception.signed, code).await?;
-        PageResult::Ok(destination(&old).zip(destination(new)).is_some_and(|(old, new)| old.is_same(new)))
-    };
-    if is_paid_alike(reception.fields.get("service")).await? {
+    if !is_paid_alike(reception, reception.fields.get("service"), new).await? {
+        return reception.record(names.map(|name| (name, String::new()))).await;
+    }
+    let (draft, mut stored) = (&reception.fields, Carried::default());
+    let typed = draft.get("fee_reference");
+    let payments = Vec::from_iter(dropped(reception).await?.iter().flat_map(counted));
+    payments.into_iter().filter(|one| fee::is_same(&one.reference, typed)).for_each(|one| stored.add(one));
+    let as_typed = (okno_application::kopecks(draft.get("fee_paid")), draft.has("fee_checked"));
+    if stored.0.values().any(|sums| (Some(sums.kopecks), sums.checked) == as_typed) {
+        // The dropped cases are its only source from now on, so a correction there is not lost.
+        let names = ["fee_reference", "fee_paid", "fee_checked", "fee_slip", CARRIED];
+        reception.record(names.map(|name| (name, String::new()))).await?;
+    }
+    Ok(())
+}
+
+/// Reads the carried payments from the dropped cases again, until the reception has new ones. Their payments may have been corrected
+/// or refunded, and the clerk may have come back to a service that was paid for.
+pub async fn follow(reception: &mut Reception) -> PageResult<()> {
+    if reception.fields.has("opened") || !reception.fields.has(DROPPED) {
         return Ok(());
     }
-    // The clerk may have come back to a service that was paid for.
-    let mut carried = Carried::default();
+    let new = service::of(&reception.signed, reception.fields.get("service")).await?;
+    let mut carried = Carried::of(&reception.fields);
+    carried.0.retain(|_, sums| sums.kopecks == 0);
+    let typed_over = Vec::from_iter(carried.0.keys().cloned());
     for case in dropped(reception).await?.iter().filter(|case| !has_refund(case)) {
-        if is_paid_alike(&case.service).await? {
-            counted(case).into_iter().for_each(|one| carried.add(one));
+        if is_paid_alike(reception, &case.service, &new).await? {
+            let others = counted(case).into_iter().filter(|one| !typed_over.contains(&one.reference));
+            others.for_each(|one| carried.add(one));
         }
     }
-    let mut marks = Fields::from_iter(names.map(|name| (name, "")));
-    marks.set(CARRIED, carried.text());
-    reception.record_fields(marks).await
+    reception.record([(CARRIED, carried.text())]).await
 }
 
 /// Renders a note for each dropped case whose money does not count in this reception.

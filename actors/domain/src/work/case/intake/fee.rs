@@ -24,7 +24,10 @@ use crate::{
     typed,
     validators::expect_line,
 };
-use okno_application::rules::{HIGH_VALUE, Requirements};
+use okno_application::{
+    payee::Destination,
+    rules::{HIGH_VALUE, Requirements},
+};
 use serde::{Deserialize, Serialize};
 
 /// What an officer recorded about the fee. The default records nothing.
@@ -157,6 +160,17 @@ impl Case {
     pub fn payee<'a>(&self, catalogue: Dated<'a>) -> Option<&'a FeePayee> {
         let editions = [catalogue.in_force(&self.root.office, &self.root.service), self.service(catalogue)];
         editions.into_iter().flatten().find_map(|service| service.details.fee.as_ref()?.payee.as_ref())
+    }
+
+    /// Returns where the case's slip sent money at a moment. The moment 0 stands for a payment from below feature level 12, whose slip
+    /// had the details of the case's own edition.
+    pub(crate) fn destination<'a>(&self, catalogue: Dated<'a>, at_ms: i64) -> Option<Destination<'a>> {
+        // Ignored: a case without a fee has no payee.
+        let (service, fee) = self.listed_fee(catalogue).ok()?;
+        let payee =
+            if at_ms == 0 { fee.payee.as_ref() } else { self.payee(Dated { now_ms: at_ms, ..catalogue }) };
+        let inn_and_kbk = payee.map(|payee| (&*payee.inn, &*payee.kbk));
+        Some(Destination { authority: &service.authority, inn_and_kbk })
     }
 
     /// Returns the payment of a record that is too small to replace the others, but covers the unpaid rest or repeats one of them.

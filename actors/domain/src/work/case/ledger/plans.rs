@@ -16,7 +16,6 @@ use crate::{
     mutants::{self, Fault},
     refusal::{CORRECTION_IMPOSSIBLE, FIELD_INVALID},
 };
-use okno_application::payee::Destination;
 
 /// Commands with the ids of their cases.
 pub type Plan = Vec<(String, Command)>;
@@ -339,23 +338,16 @@ impl Case {
                 "A draft can continue only one annulled case",
             ));
         }
-        // Ignored: a case without a fee takes no money, and the money stays refundable.
-        let fits = self.listed_fee(catalogue).ok().zip(draft.listed_fee(catalogue).ok()).is_some_and(
-            |(old, new)| {
-                let [old, new] = [old, new].map(|(service, fee)| Destination {
-                    authority: &service.authority,
-                    inn_and_kbk: fee.payee.as_ref().map(|payee| (&*payee.inn, &*payee.kbk)),
-                });
-                old.is_same(new)
-            },
-        );
+        let fits = |payment: &Payment| {
+            let paid_to = self.destination(catalogue, self.claim_on(payment).claimed_ms);
+            paid_to
+                .zip(draft.destination(catalogue, catalogue.now_ms))
+                .is_some_and(|(old, new)| old.is_same(new))
+        };
         let (payments, given) =
             (self.payments(), self.ledger().money.given.get(draft.id()).cloned().unwrap_or_default());
         let own = sum(draft.own_payments().iter().filter(|own| !payments.iter().any(|one| one.is_same(own))));
-        let due = draft
-            .fee(catalogue)
-            .filter(|_| fits && self.shares_party_with(draft))
-            .map_or(0, |fee| fee.kopecks);
+        let due = draft.fee(catalogue).filter(|_| self.shares_party_with(draft)).map_or(0, |fee| fee.kopecks);
         // A clerk may have typed the payment into the draft first, which has made this case give it up.
         let yielded = |one: &Payment| {
             let typed = draft
@@ -369,7 +361,7 @@ impl Case {
             + sum(&given)
             + payments.iter().map(yielded).sum::<u64>().min(balance.disputed);
         let mut wanted = due.saturating_sub(own).min(movable);
-        let shares = payments.iter().filter_map(|one| {
+        let shares = payments.iter().filter(|one| fits(one)).filter_map(|one| {
             let left = self.kept_of(one) - self.disputed_of(one) + yielded(one);
             let share = wanted.min(left + sum(given.iter().filter(|own| own.is_same(one))));
             wanted -= share;

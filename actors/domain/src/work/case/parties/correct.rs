@@ -114,6 +114,17 @@ impl Case {
         Ok(decision)
     }
 
+    /// Returns true if another open case, which is not of this one's batch, has a party that this correction changes here.
+    pub fn leaves_uncorrected(&self, other: &Self, corrected: &[Arc<Applicant>]) -> bool {
+        let details = |one: &Applicant| one.clone().with_role("");
+        let corrected = Vec::from_iter(corrected.iter().map(|one| details(one)));
+        let mut changed = self.applicants().map(details).filter(|own| !corrected.contains(own));
+        other.id != self.id
+            && other.is_open()
+            && !self.shares_batch_with(other)
+            && changed.any(|own| other.applicants().any(|one| details(one) == own))
+    }
+
     /// Returns the rows of the list of documents that cite a corrected document, with their new references.
     fn recited(&self, applicants: &[Arc<Applicant>], earlier: &[&Applicant]) -> Vec<Arc<Document>> {
         let pairs = earlier.iter().zip(applicants).filter(|(before, after)| before.is_like(after));
