@@ -1,7 +1,7 @@
 # The versions of the tools that tools.mk installs.
 
 AXE_VERSION := 4.14.2
-BUF_VERSION := 1.76.0
+BUF_VERSION := 1.75.0
 DENY_VERSION := 0.19.0
 FIREFOX_VERSIONS := 102 115
 FUZZ_VERSION := 0.13.2

@@ -65,7 +65,7 @@ pub struct Authority {
 impl Authority {
     /// Creates a self-signed authority that can issue only end-entity certificates.
     pub fn create(organisation: &str, name: &str, valid: Duration) -> Result<Self, Error> {
-        let key = KeyPair::generate()?;
+        let key = new_key()?;
         let mut parameters = CertificateParams::default();
         parameters.distinguished_name = subject(organisation, name);
         parameters.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -95,7 +95,7 @@ impl Authority {
     }
 
     pub fn issue(&self, spec: &CertificateSpec<'_>) -> Result<Issued, Error> {
-        let key = KeyPair::generate()?;
+        let key = new_key()?;
         let mut parameters = CertificateParams::default();
         parameters.distinguished_name = subject(spec.organisation, spec.name);
         parameters.is_ca = IsCa::ExplicitNoCa;
@@ -164,4 +164,9 @@ fn serial_number() -> SerialNumber {
 fn list_number(now: SystemTime) -> u64 {
     let since = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
+}
+
+/// Generates a P-256 key. The manual's commands verify a node's signatures with SHA-256, whatever rcgen's default is.
+fn new_key() -> Result<KeyPair, rcgen::Error> {
+    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
 }
