@@ -218,7 +218,9 @@ async fn an_object_that_comes_back_leaves_no_draft_behind() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn money_moves_to_the_payee_that_its_slip_named() {
-    for (service, moved) in [("test.other", FEE), ("test.same", 0)] {
+    for (has_slip, service, moved) in
+        [(true, "test.other", FEE), (true, "test.same", 0), (false, "test.same", FEE)]
+    {
         let (cluster, _) = begin(&[]).await;
         let (admin, officer) = (cluster.admin(), cluster.officer());
         let open = async |service: &str| {
@@ -238,6 +240,9 @@ async fn money_moves_to_the_payee_that_its_slip_named() {
         let case_id = open("test.moving").await;
         officer.step(&case_id, Step::Accept(Default::default())).await.unwrap();
         publish(OTHER_KBK.into()).await;
+        if has_slip {
+            sale::printed(&officer, &case_id, "fee").await;
+        }
         officer.call(put(&case_id, "КВ-1", FEE)).await.unwrap();
         let annul =
             v1::AnnulCaseRequest { meta: None, case_id: case_id.clone(), reason: "Ошибка".into() };

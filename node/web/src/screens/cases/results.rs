@@ -48,10 +48,20 @@ fn boxes(
 
 /// Renders the boxes of a step's form. A file that was attached before a refusal may grant the service, so it is not ticked.
 pub fn step_boxes(signed: &SignedIn, step: &str, case: &v1::Case, catalogue: &Catalogue) -> Html {
-    html! { @if ["receive-result", "receive-refusal"].contains(&step) { (boxes(signed, case, catalogue, |_| step == "receive-result")) } }
+    let has_file = case.documents.iter().any(|one| one.kind == RESULT && !one.superseded);
+    html! {
+        @if ["receive-result", "receive-refusal"].contains(&step) { (boxes(signed, case, catalogue, |_| step == "receive-result")) }
+        @if step == "receive-refusal" && has_file && !is_possible(signed, case) {
+            p.note role="status" { (signed.l.t(
+                "В деле есть файл результата, и он может быть выдан вместе с отказом. Если это не сам отказ, сначала вычеркните его или внесите отказ позже.",
+                "The case has a result file, which may leave with the refusal. Unless it is the refusal itself, strike it first, or enter the refusal later.",
+            )) }
+        }
+    }
 }
 
-/// Renders the form that changes the files of the decision in force. It is open while one of them is withheld.
+/// Renders the form that changes the files of the decision in force. It is open while one of them is withheld, and for a refusal,
+/// which may have taken a file that grants the service.
 pub fn form(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Html {
     let (l, boxes) = (signed.l, boxes(signed, case, catalogue, |one| !one.unnamed));
     let is_decided = matches!(
@@ -59,7 +69,7 @@ pub fn form(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Html {
         CaseState::ResultReceived | CaseState::Refused | CaseState::ReadyForIssue | CaseState::Unclaimed
     );
     html! { @if is_decided && !crate::ui::is_blank(&boxes) {
-        details #result-files.unprinted open[case.documents.iter().any(|one| one.unnamed)] {
+        details #result-files.unprinted open[case.outcome() == v1::CaseOutcome::Refusal || case.documents.iter().any(|one| one.unnamed)] {
             summary { (l.t("Файлы решения", "The decision's files")) }
             form method="post" action={ "/cases/" (case.case_id) "/result-files" } {
                 (request())

@@ -154,7 +154,7 @@ fn have_common_party(one: &v1::Case, other: &v1::Case) -> bool {
     own.iter().any(|party| theirs.iter().any(|one| application::is_same_party(party, one)))
 }
 
-/// Takes the carried payments out of the dropped cases, and enters them in `cases`, which each owe `due`. The caller enters the
+/// Enters the carried payments in `cases`, which each owe `due`, and takes them out of the dropped cases. The caller enters the
 /// payment that is `typed` in the draft.
 pub async fn place(reception: &Reception, cases: &[v1::Case], due: u64, typed: &str) -> PageResult<()> {
     let (mut carried, own) =
@@ -176,11 +176,6 @@ pub async fn place(reception: &Reception, cases: &[v1::Case], due: u64, typed: &
             .call(v1::PutPaymentRequest { case_id, replaces, payment, ..Default::default() })
             .await
     };
-    for case in dropped.iter().filter(|case| !case.blocked) {
-        for one in fee::payments_of(case).iter().filter(|one| carried.has(&one.reference)) {
-            put(case, &one.reference, None).await?;
-        }
-    }
     let is_placed_later = |reference: &str| carried.has(reference) || fee::is_same(reference, &own);
     let mut rests = Vec::from_iter(cases.iter().map(|case| due.saturating_sub(held(case, is_placed_later))));
     for (reference, sums) in carried.0.iter().filter(|(_, sums)| sums.kopecks > 0) {
@@ -195,6 +190,12 @@ pub async fn place(reception: &Reception, cases: &[v1::Case], due: u64, typed: &
             };
             put(&cases[n], reference, Some(payment)).await?;
             rests[n] = rests[n].saturating_sub(paid_kopecks);
+        }
+    }
+    // This comes last, so that a case has each payment wherever the submission is cut.
+    for case in dropped.iter().filter(|case| !case.blocked) {
+        for one in fee::payments_of(case).iter().filter(|one| carried.has(&one.reference)) {
+            put(case, &one.reference, None).await?;
         }
     }
     Ok(())
@@ -239,11 +240,18 @@ pub async fn follow(reception: &mut Reception) -> PageResult<()> {
     if reception.fields.has("opened") || !reception.fields.has(DROPPED) {
         return Ok(());
     }
+    let dropped = dropped(reception).await?;
+    // An office's replica forgets a withdrawn case after some days, and what it had is then known only from the draft.
+    if reception.signed.visit.is_offline()
+        && dropped.len() < reception.fields.get(DROPPED).split_whitespace().count()
+    {
+        return Ok(());
+    }
     let new = service::of(&reception.signed, reception.fields.get("service")).await?;
     let mut carried = Carried::of(&reception.fields);
     carried.0.retain(|_, sums| sums.kopecks == 0);
     let typed_over = Vec::from_iter(carried.0.keys().cloned());
-    for case in dropped(reception).await?.iter().filter(|case| !has_refund(case)) {
+    for case in dropped.iter().filter(|case| !has_refund(case)) {
         if is_paid_alike(reception, &case.service, &new).await? {
             let others = counted(case).into_iter().filter(|one| !typed_over.contains(&one.reference));
             others.for_each(|one| carried.add(one));

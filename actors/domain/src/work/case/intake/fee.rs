@@ -162,13 +162,18 @@ impl Case {
         editions.into_iter().flatten().find_map(|service| service.details.fee.as_ref()?.payee.as_ref())
     }
 
-    /// Returns where the case's slip sent money at a moment. The moment 0 stands for a payment from below feature level 12, whose slip
-    /// had the details of the case's own edition.
-    pub(crate) fn destination<'a>(&self, catalogue: Dated<'a>, at_ms: i64) -> Option<Destination<'a>> {
+    /// Returns where a slip of this time sent the money. Without a slip, the case's own edition says it.
+    pub(crate) fn destination<'a>(
+        &self,
+        catalogue: Dated<'a>,
+        slip_ms: Option<i64>,
+    ) -> Option<Destination<'a>> {
         // Ignored: a case without a fee has no payee.
         let (service, fee) = self.listed_fee(catalogue).ok()?;
-        let payee =
-            if at_ms == 0 { fee.payee.as_ref() } else { self.payee(Dated { now_ms: at_ms, ..catalogue }) };
+        let payee = match slip_ms {
+            Some(now_ms) => self.payee(Dated { now_ms, ..catalogue }),
+            None => fee.payee.as_ref(),
+        };
         let inn_and_kbk = payee.map(|payee| (&*payee.inn, &*payee.kbk));
         Some(Destination { authority: &service.authority, inn_and_kbk })
     }

@@ -339,9 +339,12 @@ impl Case {
             ));
         }
         let fits = |payment: &Payment| {
-            let paid_to = self.destination(catalogue, self.claim_on(payment).claimed_ms);
+            let slips =
+                self.prints().filter(|print| print.sheet.form == "fee").map(|print| print.stamp.at_ms);
+            let slip_ms = slips.filter(|at_ms| *at_ms <= self.claim_on(payment).claimed_ms).max();
+            let paid_to = self.destination(catalogue, slip_ms);
             paid_to
-                .zip(draft.destination(catalogue, catalogue.now_ms))
+                .zip(draft.destination(catalogue, Some(catalogue.now_ms)))
                 .is_some_and(|(old, new)| old.is_same(new))
         };
         let (payments, given) =
