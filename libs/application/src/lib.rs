@@ -27,6 +27,7 @@ mod pattern;
 pub mod payee;
 mod prefill;
 mod problem;
+pub mod receipts;
 pub mod rules;
 mod schema;
 #[cfg(test)]

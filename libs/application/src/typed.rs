@@ -7,6 +7,7 @@ mod birth;
 mod contact;
 mod document;
 mod identifier;
+mod key;
 mod name;
 mod nearest;
 mod phone;
@@ -21,6 +22,7 @@ pub use document::{
     issuer_code, series,
 };
 pub use identifier::{inn_of_entity, inn_of_person, kpp, ogrn, ogrnip, postcode, snils};
+pub use key::{NAME_KEY_MAX, name_key};
 pub use name::{is_patronymic, name_doubts, person_name, split_name};
 pub use nearest::nearest;
 pub use okno_text::{

@@ -12,7 +12,8 @@ mod identity;
 pub use code::{code, nearest, resolve, with_known};
 pub use identity::{applicant_number, applicant_numbers};
 pub use okno_application::typed::{
-    DOCUMENT_KINDS, EXTENSION, Phone, date, digits, email, line, phone, russian, separated,
+    DOCUMENT_KINDS, EXTENSION, NAME_KEY_MAX, Phone, date, digits, email, line, name_key, phone, russian,
+    separated,
 };
 use okno_application::typed::{
     certificate, folded, is_invisible, is_russian, latin, latin_look_alike, look_alike, normalise,
@@ -41,27 +42,8 @@ pub fn place_key(text: &str) -> String {
     folded(&seen.flat_map(char::to_uppercase).collect::<String>())
 }
 
-/// The number of characters of a name part that its search key uses. This keeps keys short and is enough to
-/// tell people apart.
-pub const NAME_KEY_MAX: usize = 48;
 /// The number of digits in a telephone number without its country code.
 const PHONE_KEY: usize = 10;
-
-/// Returns the search key of a name part: only letters and digits, in upper case, with look-alikes mapped to
-/// Russian. Ё and Й become Е and И, because some people omit the diacritics and some systems encode them
-/// separately.
-///
-/// This function is frozen: the index rows of all cases are written and searched with it. Changing it
-/// requires a new table.
-pub fn name_key(text: &str) -> String {
-    let letters = text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase);
-    let plain = |letter: char| match look_alike(letter).unwrap_or(letter) {
-        'Ё' => 'Е',
-        'Й' => 'И',
-        other => other,
-    };
-    letters.map(plain).take(NAME_KEY_MAX).collect()
-}
 
 /// Returns the search key of a telephone number: its last ten digits, since the prefixes +7 and 8 are
 /// equivalent. Returns `None` if there are no digits. This function is frozen, like [`name_key`].

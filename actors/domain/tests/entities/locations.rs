@@ -102,7 +102,7 @@ fn receive(id: &str) -> Register {
 
 /// Puts a case on a new register and prints it.
 fn pack(world: &mut World, from: Site, register: &str, opening: Register, id: &str) {
-    let print = Register::KeepPrint { revision: 1, file: file(world, 200, Media::Html) };
+    let print = Register::KeepPrint { revision: 1, file: file(world, 200, Media::Html), rows: None };
     for command in [opening, add(id), print] {
         assert_eq!(order(world, from, register, &command), "done", "{command:?}");
     }
@@ -133,7 +133,7 @@ fn only_the_office_that_holds_the_paper_issues_it() {
     assert_eq!(act(world, FAR, &id, &collect_in(FAR)), "done");
     assert_eq!(act(world, FAR, &id, &issue()), "OFFICE_FOREIGN", "the choice gives no rights");
     assert_eq!(
-        (case(world, &id).applicant_state(), case(world, &id).applicant_office()),
+        (case(world, &id).applicant_state(), case(world, &id).applicant_office(&Default::default())),
         (State::ResultReceived, FAR.0)
     );
     assert!(is_listed(world, &id, Table::CaseToForward, HOME));

@@ -130,7 +130,7 @@ impl Desk {
     fn print(&mut self, id: &str) -> Result<(), String> {
         self.prints += 1;
         let revision = self.register(id).head().revision;
-        self.give(id, Command::KeepPrint { revision, file: file(self.prints, Media::Html, 0) })
+        self.give(id, Command::KeepPrint { revision, file: file(self.prints, Media::Html, 0), rows: None })
     }
 
     fn hand_over(&mut self, id: &str) -> Result<(), String> {

@@ -26,10 +26,3 @@ pub struct Personal<'a> {
     /// Returns false once a scan must stop.
     pub in_time: &'a dyn Fn() -> bool,
 }
-
-impl Personal<'_> {
-    /// Returns true if every case knows its former parties and its copies.
-    fn is_backfilled(self) -> bool {
-        self.world.directory.cases_level() >= okno_domain::level::PARTIES
-    }
-}

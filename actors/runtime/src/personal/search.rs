@@ -15,6 +15,7 @@ use okno_domain::{
     complaint::Complaint,
     entity::{EntityRef, Kind},
     entry::Entry,
+    level,
     people::{NameQuery, applicant_key, hidden_key},
     privacy::{Party, request::RECORDS_MAX},
     register::words::Asked,
@@ -273,8 +274,9 @@ impl Personal<'_> {
         } else {
             Party::named(text)
         });
-        // Until the backfill ends, older cases are not found by their former parties.
-        let partial = search.partial || self.level >= okno_domain::level::PARTIES && !self.is_backfilled();
+        // Until the backfill ends, older cases are not found by their former parties, or by the people in their requests.
+        let awaits = |level| self.level >= level && self.world.directory.cases_level() < level;
+        let partial = search.partial || awaits(level::PARTIES) || awaits(level::DELIVERIES);
         Ok(Found { records: search.found, copies: self.copies_about(&forms)?, partial })
     }
 }

@@ -146,7 +146,8 @@ pub(super) fn requests_about(
 }
 
 impl Snapshot {
-    /// Returns what a case from below feature level 10 still lacks of its former parties and copies.
+    /// Returns what a case from below feature level 10 still lacks of its former parties and copies, and one from below level 12
+    /// of the people whom its requests name.
     pub(crate) fn backfill_of(
         &self,
         id: &str,
@@ -154,7 +155,15 @@ impl Snapshot {
     ) -> Result<Option<Backfill>, StorageError> {
         let Some(case) = self.entity::<Case>(id)?.map(|read| read.value) else { return Ok(None) };
         let trace = Trace::of(self, &case)?;
-        let former = trace.members().iter().filter(|one| one.is_former()).cloned().collect();
+        let mut former = Vec::from_iter(trace.members().iter().filter(|one| one.is_former()).cloned());
+        for exchange in case.exchanges() {
+            let Some((_, kind)) = catalogue.data_kind(&exchange.kind) else { continue };
+            if let Some(person) = self.body(&exchange.body)?.and_then(|body| case.stranger_in(kind, &body))
+                && former.iter().all(|known| !known.is_same(&person))
+            {
+                former.push(person);
+            }
+        }
         let entries =
             super::erasure::entries_of(self, catalogue, &case)?.into_iter().map(|entry| entry.entity);
         Ok(case.lacking_of(Backfill { former, holders: entries.chain(trace.registers).collect() }))

@@ -63,8 +63,9 @@ impl Cases for Snapshot {
     fn claimants(&self, case: &Case) -> Result<Claimants, StorageError> {
         let (mut found, mut is_cut) = (BTreeMap::new(), false);
         let own = case.payments();
-        let is_claimant =
-            |other: &Case| other.payments().iter().any(|theirs| own.iter().any(|one| one.is_same(theirs)));
+        let is_claimant = |other: &Case| {
+            other.bound_payments().iter().any(|theirs| own.iter().any(|one| one.is_same(theirs)))
+        };
         for key in own.iter().flat_map(Payment::keys) {
             let (mut after, mut count) = (None, 0);
             for _ in 0..SAME_NUMBER_PAGES_MAX {

@@ -11,8 +11,9 @@ use okno_domain::{
     },
     complaint, draft,
     entity::{Kind, Principal},
+    file::{FileId, FileRef, Media},
     message::Message,
-    rating,
+    rating, transfer,
 };
 use okno_runtime::codec::{self, RecordKind};
 use okno_storage::commit::Record;
@@ -88,6 +89,10 @@ pub fn records() -> Vec<Record> {
             &case::Reply::Judged { fee: Some(fee), paid_kopecks: 400, is_disputed: true },
         ),
     ];
+    let file =
+        FileRef { id: FileId([3; 32]), size: 9, media: Media::Html, pages: 0, name: "register.html".into() };
+    let printed = transfer::Event::Printed(transfer::Print { revision: 2, file, rows: Some([5; 8]) });
     all.extend(entries.map(|entry| record(RecordKind::Event(Kind::Case), &case::Event::from(entry))));
+    all.push(record(RecordKind::Event(Kind::Transfer), &printed));
     all
 }

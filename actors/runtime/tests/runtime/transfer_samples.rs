@@ -43,7 +43,7 @@ fn of_registers() -> Vec<Record> {
         |byte, media| FileRef {
             id: FileId([byte; 32]), size: 900, media, pages: 1, name: "реестр".into()
         };
-    let print = Print { revision: 2, file: file(1, Media::Html) };
+    let print = Print { revision: 2, file: file(1, Media::Html), rows: None };
     let handed =
         HandoverRecord {
             given_by: "Вымыслова А.".into(), taken_by: "Курьеров К.".into(), stamp: stamp()

@@ -118,7 +118,7 @@ impl Deliveries {
             let sending = [
                 transfer::Command::Open { authority: to.into(), purpose: Purpose::Office },
                 transfer::Command::Add { case: id.clone(), reason: String::new() },
-                transfer::Command::KeepPrint { revision: 1, file },
+                transfer::Command::KeepPrint { revision: 1, file, rows: None },
                 transfer::Command::HandOver {
                     given_by: "Вымыслов".into(), taken_by: "Курьеров".into()
                 },

@@ -108,6 +108,8 @@ pub struct World {
     pub undoable: Option<(usize, View)>,
     /// The number of actions after which messages are delivered again.
     pub lag: u8,
+    /// True if a request below feature level 11 named somebody who is no party. Only the upgrade to level 12 indexes that person.
+    pub has_early_request: bool,
     /// The case of the current action.
     pub slot: usize,
     pub offline: bool,
@@ -138,6 +140,7 @@ impl World {
             agreed_until: None,
             undoable: None,
             lag: 0,
+            has_early_request: false,
             slot: 0,
             offline: false,
             choice: 0,

@@ -49,6 +49,10 @@ impl Session {
         let entry = cluster.entry(node);
         let origin: url::Url = entry.pages.parse().expect("the node serves pages");
         let address = SocketAddr::new(entry.health.ip(), origin.port().expect("the pages have a port"));
+        Self::at(address, origin)
+    }
+
+    pub(super) fn at(address: SocketAddr, origin: url::Url) -> Self {
         Self { client: okno_http::Client::plain(address), address, origin, cookies: RefCell::default() }
     }
 

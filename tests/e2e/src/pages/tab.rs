@@ -26,8 +26,17 @@ pub struct Tab {
 impl Tab {
     /// Opens a browser without cookies.
     pub fn open(cluster: &Cluster, node: u64) -> Self {
+        Self::with(Session::new(cluster, node))
+    }
+
+    /// Opens a browser without cookies on the pages of an office's server.
+    pub fn in_office(server: &crate::office::OfficeServer) -> Self {
+        Self::with(Session::at(server.web, server.pages.parse().expect("the server has pages")))
+    }
+
+    fn with(session: Session) -> Self {
         Self {
-            session: Session::new(cluster, node).into(),
+            session: session.into(),
             pages: RefCell::default(),
             sent: Cell::default(),
             viewer: Viewer::shared(),

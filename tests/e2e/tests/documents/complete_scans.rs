@@ -73,5 +73,7 @@ async fn a_document_is_certified_only_with_every_sheet_shown() {
     let whole = scan().await.whole.unwrap();
     assert_eq!(whole.pages, 4);
     officer.call(certify(whole)).await.unwrap();
-    assert_eq!(officer.call(copy()).await.unwrap().sheet.matches("<img").count(), 4);
+    let sheet = officer.call(copy()).await.unwrap().sheet;
+    assert_eq!(sheet.matches("<img").count(), 4);
+    assert!(sheet.contains("без вложенных файлов"), "{sheet}");
 }

@@ -1,12 +1,13 @@
-//! Tests a result that is collected in another office, while the sending office's server loses its link.
+//! Tests what is handed out, and where, while an office's server has no link.
 
 use okno_client::v1::{self as proto, advance_case_request::Step, case_filter::By};
 use okno_e2e::{
     PATIENCE,
     cluster::{Cluster, bare, sibling},
-    desk::Desk,
+    desk::{self, Desk},
     eventually,
     office::{self, OfficeServer, Setup},
+    pages::Tab,
     people::{self, BUSY_OFFICE as FAR, QUIET_OFFICE as HOME},
 };
 
@@ -131,4 +132,34 @@ async fn a_result_is_issued_only_where_its_paper_is() {
         records.iter().any(|record| record.method.ends_with("/SearchRegion")).then_some(()).ok_or(records)
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_offline_clerk_confirms_that_an_earlier_file_is_the_refusal() {
+    let (cluster, _) = office::cluster(1).await;
+    let account = office::officer(&cluster).await;
+    let server = OfficeServer::start(&cluster, Setup::default()).await;
+    let (officer, clerk) = (server.sign_in(&account).await.unwrap(), Tab::in_office(&server));
+    clerk.go("/sign-in").await;
+    clerk.fill("name", &account.id);
+    clerk.fill("password", &account.password);
+    clerk.enter("password").await;
+    let id = officer.open(1).await.unwrap();
+    for step in [Step::Accept(Default::default()), Step::SendToAuthority(Default::default())] {
+        officer.step(&id, step).await.unwrap();
+    }
+    server.settled().await;
+    go_offline(&cluster, &server).await;
+
+    let form = format!("/cases/{id}/steps/receive-refusal");
+    clerk.go(&form).await;
+    clerk.see_not("input[type=checkbox][required]");
+    let result = proto::AddDocumentRequest { kind: "result".into(), ..desk::document(&id, "№ 1") };
+    officer.call(result).await.unwrap();
+    clerk.go(&form).await;
+    clerk.see("input[type=checkbox][required]:not([checked])", "");
+    clerk.press("это сам отказ").await;
+    clerk.fill("note", "Нет права");
+    clerk.confirm().await;
+    assert_eq!(officer.case(&id).await.unwrap().state(), proto::CaseState::Refused);
 }

@@ -273,3 +273,29 @@ async fn a_revived_draft_is_judged_before_the_revocation_returns() {
     officer.call(revoke).await.unwrap();
     assert_eq!(standing(&officer, &draft).await, (FeeStatus::Due, true));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_refund_binds_the_number_that_it_names_until_it_is_cancelled() {
+    let (cluster, officer) = centre().await;
+    let (first, stranger) = (accepted(&officer, 1).await, accepted(&officer, 2).await);
+    officer.call(put(&first, "КВ-1", FEE)).await.unwrap();
+    officer.step(&first, withdraw()).await.unwrap();
+    refund(&officer, &first).await.unwrap();
+    for (old, new) in [("КВ-1", "КВ-1 от 15.12.2026"), ("КВ-1", "КВ-7"), ("КВ-7", "КВ-8")] {
+        officer.call(v1::PutPaymentRequest { replaces: old.into(), ..put(&first, new, FEE) }).await.unwrap();
+    }
+    for reference in ["КВ-1", "КВ-8"] {
+        assert_eq!(
+            why(officer.call(put(&stranger, reference, FEE)).await),
+            "PAYMENT_CONFLICT",
+            "{reference}"
+        );
+        assert_eq!(why(officer.call(record(&stranger, reference)).await), "PAYMENT_CONFLICT", "{reference}");
+    }
+
+    let print = officer.case(&first).await.unwrap().ledger.unwrap().refunds[0];
+    head(&cluster).call(v1::CancelRefundRequest { meta: None, case_id: first.clone(), print }).await.unwrap();
+    assert!(refund(&officer, &first).await.unwrap().contains("КВ-8"));
+    officer.call(put(&stranger, "КВ-1", FEE)).await.unwrap();
+    assert_eq!(standing(&officer, &stranger).await, (FeeStatus::Unchecked, false));
+}

@@ -118,3 +118,33 @@ async fn every_reader_of_a_case_uses_the_same_edition() {
     a_repeated_order_finds_its_case(&cluster).await;
     an_import_takes_no_later_edition(&cluster).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_load_warns_of_a_required_request_that_the_agreement_forbids() {
+    let (cluster, _rig) = okno_e2e::rig::Rig::start(1).await;
+    let text = r#"
+        format = 1
+        [[authority]]
+        code = "test"
+        name = { ru = "Учебное ведомство" }
+        short = { ru = "Учебное" }
+        agreement = { number = "1", kinds = ["egrn.extract"] }
+        [[service]]
+        code = "test.checked"
+        name = { ru = "Учебная услуга" }
+        authority = "test"
+        group = "Н"
+        receivers = ["person"]
+        execution = { days = 5, kind = "working" }
+        source = { checked = 2026-12-01, verified = false }
+        delivery = { days = 0, kind = "working", source = { checked = 2026-12-01, verified = false } }
+        documents_source = { checked = 2026-12-01, verified = false }
+        documents = [{ code = "passport", name = { ru = "Паспорт" }, need = "when_applies", form = "original" }]
+        rules = [{ code = "inn", name = { ru = "Нужен ИНН" }, when = ["applicant.kind=person"], requests = ["inn.by-document"] }]
+    "#;
+    let files = vec![v1::CatalogueFile { path: "test.toml".into(), text: text.into() }];
+    let loaded =
+        cluster.admin().call(v1::LoadCatalogueRequest { files, ..Default::default() }).await.unwrap();
+    let is_about_it = |text: &String| text.starts_with("test.checked") && text.ends_with("inn.by-document");
+    assert!(loaded.warnings.iter().any(is_about_it), "{:?}", loaded.warnings);
+}

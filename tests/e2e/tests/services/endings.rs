@@ -84,6 +84,29 @@ async fn a_refusal_leaves_without_the_other_sides_result(cluster: &Cluster) {
     assert_eq!(fetched(cluster, &id).await, ["granted.xml"]);
 }
 
+async fn an_employees_refusal_leaves_without_earlier_files(cluster: &Cluster) {
+    let person = v1::OfficePerson {
+        person_id: "registrar".into(),
+        name: "Примеров Пример".into(),
+        role: "authority".into(),
+        offices: Vec::new(),
+        position: Some(v1::StaffPosition { authority: "rosreestr".into(), ..Default::default() }),
+    };
+    cluster.admin().call(v1::PutPersonRequest { meta: None, person: Some(person) }).await.unwrap();
+    let id = ordered(cluster, 5).await;
+    attach(&authority(cluster), &id, "granted").await;
+    let refusal = v1::HandleAuthoritySetRequest {
+        case_id: id.clone(),
+        action: v1::AuthorityAction::Refusal.into(),
+        reason: "Нет права".into(),
+        ..Default::default()
+    };
+    cluster.desk_with(&channel::issue(cluster, "operator", "registrar")).call(refusal).await.unwrap();
+    cluster.officer().step(&id, Step::MakeReady(Default::default())).await.unwrap();
+    assert_eq!(fetched(cluster, &id).await, [""; 0]);
+    assert!(cluster.officer().case(&id).await.unwrap().documents.iter().any(|one| one.unnamed));
+}
+
 async fn a_portal_cannot_deliver_a_paper_result(cluster: &Cluster) {
     let (officer, id) = (cluster.officer(), ordered(cluster, 2).await);
     officer.step(&id, Step::ReceiveResult(Default::default())).await.unwrap();
@@ -121,6 +144,16 @@ async fn a_successor_lists_the_originals_that_a_closed_office_owes(cluster: &Clu
     oknoctl(cluster, "--yes directory office remove closing --successor", &[QUIET_OFFICE]).unwrap();
     let list = v1::ListPaperWorkRequest { office: QUIET_OFFICE.into(), ..Default::default() };
     assert!(officer.call(list).await.unwrap().cases.iter().any(|one| one.case_id == id));
+
+    // The applicant books the visit for them there too.
+    let (pages, receipt) =
+        (cluster.desk("web", "pages"), receipts::receipt(&officer.case(&id).await.unwrap()));
+    let slots = v1::ListVisitSlotsRequest { read: None, receipt: receipt.clone(), day: "2026-12-17".into() };
+    let slot = pages.call(slots).await.unwrap().slots.first().copied();
+    let booked =
+        pages.call(v1::BookVisitRequest { meta: None, receipt: receipt.clone(), slot }).await.unwrap();
+    assert_eq!(booked.booking.unwrap().office, QUIET_OFFICE);
+    assert_eq!(pages.call(v1::GetProgressRequest { read: None, receipt }).await.unwrap().visits.len(), 1);
 }
 
 async fn a_kept_complaint_is_found_by_its_persons_number(cluster: &Cluster) {
@@ -235,6 +268,7 @@ async fn an_ended_case_leaves_the_right_things_behind() {
     let actions = "read-cases add-documents enter-result enter-refusal";
     grant(&cluster, ("connector", "authority"), Some(people::SERVICE), actions).await;
     a_refusal_leaves_without_the_other_sides_result(&cluster).await;
+    an_employees_refusal_leaves_without_earlier_files(&cluster).await;
     a_portal_cannot_deliver_a_paper_result(&cluster).await;
     a_delivery_leaves_a_shared_original_to_the_rest_of_its_batch(&cluster).await;
     a_successor_lists_the_originals_that_a_closed_office_owes(&cluster).await;

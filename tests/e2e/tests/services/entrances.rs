@@ -332,6 +332,12 @@ async fn a_payment_is_exported_only_to_its_payer(cluster: &Cluster) {
         let export = export(cluster, visitor).await;
         assert_eq!([export.contains("paid-by-33"), export.contains("4000,00")], [is_payer; 2], "{export}");
     }
+
+    let id = accepted(&officer, 35).await;
+    officer.call(put(&id, "paid-by-35", FEE + 123_400)).await.unwrap();
+    refund(&officer, &id).await.unwrap();
+    let export = export(cluster, 35).await;
+    assert!(export.contains("5234,00") && export.contains("1234,00"), "the sum and its refund: {export}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

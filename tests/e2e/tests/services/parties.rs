@@ -97,10 +97,16 @@ async fn a_correction_warns_until_every_case_of_its_complex_request_has_it() {
     let mut applicants = first.applicants;
     let Some(v1::applicant::Kind::Person(person)) = &mut applicants[0].kind else { panic!("{applicants:?}") };
     person.name.as_mut().unwrap().first_name = "Алла".into();
+    let receipt = v1::RenderComplexReceiptRequest { read: None, case_id: second.clone() };
     for (case_id, is_warned) in [(second, true), (first.case_id, false)] {
         let correction =
             v1::CorrectApplicantsRequest { case_id, applicants: applicants.clone(), ..Default::default() };
         let warnings = officer.call(correction).await.unwrap().warnings;
         assert_eq!(warnings.contains(&"COMPLEX_UNCORRECTED".to_owned()), is_warned, "{warnings:?}");
+        // Until then, the request's receipt would name one person as two applicants.
+        match officer.call(receipt.clone()).await {
+            Ok(printed) => assert!(!is_warned && printed.sheet.contains("Алла"), "{}", printed.sheet),
+            Err(error) => assert_eq!((is_warned, error.reason()), (true, "FORM_NOT_DUE")),
+        }
     }
 }

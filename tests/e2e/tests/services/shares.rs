@@ -80,6 +80,18 @@ async fn a_part_payment_follows_the_objects() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_carried_payment_counts_once_although_it_is_typed_again_in_other_words() {
+    let (cluster, clerk) = begin(&[]).await;
+    post(&clerk, "fee", &[("fee_reference", "чек 771"), ("fee_paid", "2000"), ("go", "print")]).await;
+    post(&clerk, "service", &[("service", "test.same")]).await;
+    post(&clerk, "documents", &[]).await;
+    let check = post(&clerk, "fee", &[("fee_reference", "771"), ("fee_paid", "2000")]).await;
+    assert!(check.has("main", "Уплачено меньше"), "{check:?}");
+    post(&clerk, "check", &[]).await;
+    assert_eq!(sums(&cluster, CaseState::Accepted).await, [(2000, 0)]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn payments_follow_a_new_service_only_to_the_same_payee() {
     for (services, accepted, dropped) in [
         (&["test.same"][..], (0, 0), (0, 0)),

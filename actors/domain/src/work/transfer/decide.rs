@@ -56,7 +56,9 @@ impl Transfer {
             _ if !self.exists() => Err(refuse(TRANSFER_UNKNOWN).with("transfer", self.id())),
             Command::Add { case, reason } => self.add(case, reason, context),
             Command::Remove { case } => self.remove(case, context),
-            Command::KeepPrint { revision, file } => self.store_print(*revision, file, context),
+            Command::KeepPrint { revision, file, rows } => {
+                self.store_print(Print { revision: *revision, file: file.clone(), rows: *rows }, context)
+            }
             Command::HandOver { given_by, taken_by } => self.hand_over(given_by, taken_by, context),
             Command::AttachScan { file } => self.attach(file),
             Command::CheckOff { case, back } => self.check_off(case, back, context),
@@ -171,10 +173,14 @@ impl Transfer {
         print.chain(&self.root.scans).any(|own| own.id == file.id)
     }
 
-    fn store_print(&self, revision: u32, file: &FileRef, context: &Context<'_>) -> Decided {
+    fn store_print(&self, new: Print, context: &Context<'_>) -> Decided {
+        let Print { revision, ref file, rows } = new;
         // Never replace the printed sheet after the handover, because it is signed. Until then a new print
         // replaces it, since a document may have arrived or a name been corrected.
-        if self.print().is_some_and(|print| self.root.handed.is_some() || print.file.id == file.id) {
+        if self
+            .print()
+            .is_some_and(|print| self.root.handed.is_some() || (print.file.id, print.rows) == (file.id, rows))
+        {
             return Ok((Vec::new(), Vec::new()));
         }
         self.expect_complete()?;
@@ -191,7 +197,7 @@ impl Transfer {
                 sends.extend(self.root.print.iter().map(|old| file::released(old.file.id)));
             }
         }
-        Ok((vec![Event::Printed(Print { revision, file: file.clone() })], sends))
+        Ok((vec![Event::Printed(new)], sends))
     }
 
     fn hand_over(&self, given_by: &str, taken_by: &str, context: &Context<'_>) -> Decided {

@@ -218,6 +218,7 @@ impl Entity for Transfer {
         match event {
             Event::ScanAttached(scan) => scan.media.level(),
             Event::Opened { purpose: Purpose::Office, .. } => level::SERVICES,
+            Event::Printed(Print { rows: Some(_), .. }) => level::DELIVERIES,
             Event::KeepingChanged { .. } => level::PARTIES,
             Event::LineErased { .. } => level::LIFE_CYCLE,
             _ => level::DOCUMENTS,

@@ -6,6 +6,7 @@ use crate::{
     file::FileRef,
     level::DOCUMENTS,
     method::Method,
+    since::Since,
     stamp::Stamp,
 };
 use serde::{Deserialize, Serialize};
@@ -42,6 +43,9 @@ pub enum Command {
     KeepPrint {
         revision: u32,
         file: FileRef,
+        /// See [`Print::rows`].
+        #[serde(with = "Since::<12>")]
+        rows: Option<[u8; 8]>,
     },
     /// Hands the register over, with the names of those who signed for the office and for the authority.
     HandOver {
@@ -94,6 +98,9 @@ pub struct Print {
     /// The register's revision when it was printed; see [`Root::revision`].
     pub revision: u32,
     pub file: FileRef,
+    /// The digest of what the sheet says about its cases, which may change while the revision stays. Earlier levels have none.
+    #[serde(with = "Since::<12>")]
+    pub rows: Option<[u8; 8]>,
 }
 
 /// The record of a handover: who signed for each side, and who recorded it.

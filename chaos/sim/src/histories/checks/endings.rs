@@ -8,7 +8,7 @@ use crate::histories::{
 };
 use okno_domain::{
     case::{
-        AnswerNotes, Case, Command, ExchangeState, FormAnswers, State, Step,
+        AnswerNotes, Case, Command, ExchangeState, FormAnswers, RequestBody, State, Step,
         authority::AuthorityAction,
         complex,
         ledger::{self, custody::Holder},
@@ -106,7 +106,7 @@ impl World {
         let world = self.cluster.world();
         let can_ask =
             copy.owed_requests(world.at(self.cluster.now_ms)).iter().any(|owed| owed.obstacle.is_none())
-                || world.catalogue.request_groups_of(&copy.head().service).any(|group| group.mandatory);
+                || self.can_ask_mandatory_group(&copy);
         if can_ask && refusals.iter().any(|reason| reason == "ASK_UNSATISFIED") {
             return;
         }
@@ -118,6 +118,17 @@ impl World {
             "the route's people cannot end a case",
             &(copy.route(), copy.state(), refusals),
         );
+    }
+
+    fn can_ask_mandatory_group(&mut self, case: &Case) -> bool {
+        let world = self.cluster.world();
+        let body =
+            RequestBody { subject: "конец".into(), key: String::new(), body: Content(b"{}".to_vec()) };
+        world.catalogue.request_groups_of(&case.head().service).filter(|group| group.mandatory).any(|group| {
+            let ask =
+                Command::Ask { code: group.code.clone(), bodies: vec![body.clone(); group.requests.len()] };
+            OFFICES.iter().any(|office| self.applied_by(head(office), case, &ask).is_ok())
+        })
     }
 
     /// Returns what the route's people would try next, in that order.

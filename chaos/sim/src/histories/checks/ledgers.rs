@@ -74,7 +74,8 @@ impl World {
             let shares =
                 served.filter_map(|one| one.head().fee.as_ref()).filter(|one| one.reference == fee.reference);
             let holds = record.stamp.by.kind == "operator"
-                || shares.map(|one| one.paid_kopecks).sum::<u64>() <= *total;
+                || !case.has_claim(Standing::Disputed)
+                    && shares.map(|one| one.paid_kopecks).sum::<u64>() <= *total;
             self.expect(
                 holds,
                 Money,

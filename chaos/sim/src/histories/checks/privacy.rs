@@ -91,7 +91,9 @@ impl World {
         let journals_with = self.journals();
         for person in people {
             let naming = journals_with(&person.snils());
-            if naming.is_empty() && person == Resident::RELATIVE {
+            let awaits_raise =
+                self.has_early_request && self.cluster.level() < okno_domain::level::DELIVERIES;
+            if person == Resident::RELATIVE && (naming.is_empty() || awaits_raise) {
                 continue;
             }
             let found = self.personal(|data| data.find(&person.snils()));

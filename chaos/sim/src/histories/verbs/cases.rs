@@ -525,8 +525,8 @@ fn ask(w: &mut World) -> Option<()> {
 
 /// Asks the registry about a party or about somebody else.
 fn ask_about(w: &mut World) -> Option<()> {
-    let (person, order) =
-        (if w.varies() || !w.has_ledgers() { w.party()? } else { Resident::RELATIVE }, SendOrder::Sequential);
+    let (person, order) = (if w.varies() { w.party()? } else { Resident::RELATIVE }, SendOrder::Sequential);
+    w.has_early_request |= person == Resident::RELATIVE && !w.has_ledgers();
     let (subject, body) = (
         format!("{} {}", w.text(), person.snils()),
         Content(format!(r#"{{"snils":"{}"}}"#, person.snils()).into_bytes()),

@@ -99,7 +99,15 @@ fn carry(w: &mut World) -> Option<()> {
         }
         return Some(());
     }
-    send(w, &register, Command::KeepPrint { revision: register.head().revision, file: w.file(Media::Html) })?;
+    send(
+        w,
+        &register,
+        Command::KeepPrint {
+            revision: register.head().revision,
+            file: w.file(Media::Html),
+            rows: (w.cluster.level() >= okno_domain::level::DELIVERIES).then_some([1; 8]),
+        },
+    )?;
     send(w, &register, Command::HandOver { given_by: "Служащий".into(), taken_by: "Курьер".into() })?;
     // A line may go astray only if its case changes at the same moment.
     if w.lag == 0 {

@@ -86,8 +86,10 @@ pub(crate) async fn verify_receipt(
 }
 
 /// Returns the offices in which the applicant may have booked a visit.
-fn visited_offices(case: &Case) -> impl Iterator<Item = &str> {
-    std::collections::BTreeSet::from_iter(case.working_offices().chain([case.issuing_office()])).into_iter()
+fn visited_offices(backend: &Backend, case: &Case) -> std::collections::BTreeSet<String> {
+    let world = backend.query.world();
+    let further = [case.issuing_office(), case.applicant_office(&world.directory)];
+    case.working_offices().chain(further).map(str::to_owned).collect()
 }
 
 /// Attributes a request to the principal `portal/receipt`, because the applicants' pages are part of the
@@ -111,7 +113,7 @@ impl Backend {
     /// Returns the visits booked for a case. Its applicant may have been directed to another office since.
     fn visits(&self, case: &Case, number: CaseNumber) -> Result<Vec<v1::Booking>> {
         let found: Result<Vec<_>, _> =
-            visited_offices(case).map(|office| self.visits_in(office, number)).collect();
+            visited_offices(self, case).iter().map(|office| self.visits_in(office, number)).collect();
         Ok(found?.concat())
     }
 
@@ -171,7 +173,7 @@ async fn get_progress(
     let world = call.query.world();
     let case = if case.balance(call.dated(&world)).refundable > 0 { call.as_judged(case)? } else { case };
     let displayed = cases::convert::case(&case, call.dated(&world), call.context.language);
-    let office = world.directory.serving(case.applicant_office()).cloned().unwrap_or_default();
+    let office = world.directory.office(case.applicant_office(&world.directory)).cloned().unwrap_or_default();
     let issuer = world.directory.office(case.issuing_office());
     let issuer = issuer.filter(|issuer| case.is_open() && issuer.code != office.code);
     let office_days = if world.directory.queue_settings(&office.code).hours.is_empty() {
@@ -219,7 +221,7 @@ async fn list_visit_slots(
     let call = call.read_barrier(message.read.as_ref()).await?;
     let meta = call.read_meta();
     let (case, _) = verify_receipt(&call, &limiters, message.receipt.as_ref()).await?;
-    let office = case.applicant_office();
+    let office = &case.applicant_office(&call.query.world().directory).to_owned();
     let queue = call.blocking_read(|| call.query.queue(office, Subset::Slots))?;
     let queue = queue.map_or_else(|| Queue::empty(office), |read| read.value);
     let slots = call.free_slots(&queue, (visit_purpose(&case), &case.head().service), day);
@@ -235,7 +237,7 @@ async fn book_visit(
     let request = as_portal(WriteRequest::of(&call.context, meta, &message)?);
     call.read_barrier(None).await?;
     let (case, number) = verify_receipt(&call, &limiters, message.receipt.as_ref()).await?;
-    let office = case.applicant_office();
+    let office = &case.applicant_office(&call.query.world().directory).to_owned();
     // A retry skips this check, because it would find the booking made by its first attempt.
     if request.attempt == 1 && !call.visits(&case, number)?.is_empty() {
         return Err(Failure::refused(
@@ -266,8 +268,8 @@ async fn cancel_visit(
     call.read_barrier(None).await?;
     let (case, number) = verify_receipt(&call, &limiters, message.receipt.as_ref()).await?;
     let booking = queue::convert::booking_from(message.booking)?;
-    let mut booked_in = None;
-    for office in visited_offices(&case) {
+    let (offices, mut booked_in) = (visited_offices(&call, &case), None);
+    for office in &offices {
         let queue = call.blocking_read(|| call.query.queue(office, Subset::Slots))?;
         let own = queue.as_ref().and_then(|queue| queue.value.booking(&booking));
         booked_in = booked_in.or(own.filter(|own| own.reference == number.to_string()).map(|_| office));

@@ -66,7 +66,8 @@ pub(super) async fn send_code(
 ) -> Result<v1::SendResultCodeResponse> {
     let case = admit(&call, &limiters, message.receipt.as_ref(), &message.phone).await?;
     let command = GuestCommand::SendCode { phone: message.phone, address: address_key(&call.context) };
-    let (_, meta) = call.guest_command(case.applicant_office(), command).await?;
+    let office = case.applicant_office(&call.query.world().directory).to_owned();
+    let (_, meta) = call.guest_command(&office, command).await?;
     Ok(v1::SendResultCodeResponse { meta })
 }
 
@@ -97,8 +98,8 @@ pub(super) async fn download(
     expect_len("code", &code, TYPED_MAX).map_err(Failure::Refused)?;
     let case = admit(&call, &limiters, receipt.as_ref(), &phone).await?;
     let proof = GuestCommand::UseCode { phone: phone.clone(), code };
-    if let (Reply::CodeWrong { guesses_left }, _) = call.guest_command(case.applicant_office(), proof).await?
-    {
+    let office = case.applicant_office(&call.query.world().directory).to_owned();
+    if let (Reply::CodeWrong { guesses_left }, _) = call.guest_command(&office, proof).await? {
         return Err(Failure::Refused(
             refuse(PHONE_CODE_WRONG).with("guesses_left", guesses_left.to_string()),
         ));

@@ -175,7 +175,7 @@ async fn subject_of(call: &Call, shared: &Shared, subject: v1::AppointmentSubjec
     if subject.receipt.is_some() {
         let (case, number) = verify_receipt(call, &shared.receipts, subject.receipt.as_ref()).await?;
         return Ok(Subject {
-            office: case.applicant_office().to_owned(),
+            office: case.applicant_office(&call.query.world().directory).to_owned(),
             purpose: visit_purpose(&case),
             service: case.head().service.clone(),
             case_number: number.to_string(),

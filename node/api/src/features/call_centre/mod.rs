@@ -56,7 +56,7 @@ async fn find_case_status(
     let ((found, more), world) = (region::newest(found, more), call.query.world());
     let mut cases = Vec::new();
     for case in &found {
-        let office = world.directory.serving(case.applicant_office());
+        let office = world.directory.office(case.applicant_office(&world.directory));
         cases.push(v1::CaseStatus {
             case_id: case.id().to_owned(),
             status: Some(disclose_case(&call, case)?),

@@ -27,6 +27,7 @@ use okno_domain::{
     level,
     refusal::{PAYMENT_REUSED, PAYMENT_UNJUDGED},
     registry::{AnyCommand, AnyReply},
+    transfer::{self, Transfer},
 };
 use okno_proto::v1;
 use okno_runtime::{CallResult, Cause, personal::Personal, world::World};
@@ -204,6 +205,14 @@ impl Backend {
     }
 
     fn complete(&self, origin: &Origin, plan: Plan) -> Result<Vec<Order>, Stop<Failure>> {
+        self.with_rehearsal(origin, |rehearsal| rehearsal.complete(plan))
+    }
+
+    fn with_rehearsal(
+        &self,
+        origin: &Origin,
+        rehearse: impl FnOnce(&mut Rehearsal<'_, Self>) -> Result<Vec<Order>, Stop<Failure>>,
+    ) -> Result<Vec<Order>, Stop<Failure>> {
         let world = self.query.world();
         let context = Context {
             this: &EntityRef { kind: Kind::Case, id: String::new() },
@@ -218,7 +227,7 @@ impl Backend {
         let serves = |channel: &str| self.query.channel_names(channel, &origin.principal.id);
         // A rule that panics here would panic in the entity, and the caller gets the same answer.
         catch_unwind(AssertUnwindSafe(|| {
-            Rehearsal::new(self, &context, &serves, self.platform.office().is_some()).complete(plan)
+            rehearse(&mut Rehearsal::new(self, &context, &serves, self.platform.office().is_some()))
         }))
         .unwrap_or_else(|_| {
             let cause = Cause::EntityFailed;
@@ -299,8 +308,7 @@ impl WriteCall {
         plan: impl Fn() -> Result<Plan>,
     ) -> Result<(Reply, Option<v1::WriteMeta>)> {
         let (target, request) = (case_ref(id)?, &self.request);
-        let origin =
-            Origin { principal: request.principal.clone(), workstation: request.workstation.clone() };
+        let origin = self.origin();
         self.context.audit.note_command(&target);
         self.read_barrier(None).await?;
         let remembered = self.query.remembered(&origin, request.request_id, request.hash, Kind::Case);
@@ -331,6 +339,34 @@ impl WriteCall {
         };
         let AnyReply::Case(reply) = reply else { return Err(unexpected_reply()) };
         self.with_verdict(&target.id, reply, meta).await
+    }
+
+    /// Passes on what the cases on a register of unclaimed results share with others. The originals pass before the print, so that
+    /// the sheet shows what leaves. The notices pass with `hand_over`, because a printed register may still be cancelled.
+    pub(crate) async fn prepare_register(
+        &self,
+        register: &Transfer,
+        hand_over: Option<&transfer::Command>,
+    ) -> Result<()> {
+        let orders = match self.with_rehearsal(&self.origin(), |own| own.before_register(register, hand_over))
+        {
+            Ok(orders) => orders,
+            Err(Stop::Unread(failure)) => return Err(failure),
+            Err(Stop::Forbidden(refusal) | Stop::Refused { refusal, .. }) => {
+                return Err(Failure::Refused(refusal));
+            }
+        };
+        for order in orders {
+            if matches!(order.command, Command::ChooseNotices(_)) == hand_over.is_some() {
+                self.send_order(order).await?;
+                self.catch_up(self.context.deadline).await?;
+            }
+        }
+        Ok(())
+    }
+
+    fn origin(&self) -> Origin {
+        Origin { principal: self.request.principal.clone(), workstation: self.request.workstation.clone() }
     }
 
     /// Sends a command that precedes the call's own. Its request id derives from its contents, so a retry does not repeat it.

@@ -12,7 +12,7 @@ use okno_domain::case::{
     Case,
     complex::{self, Change, Predecessor, Status},
 };
-use okno_domain::catalogue::Dated;
+use okno_domain::{catalogue::Dated, privacy::Party};
 use okno_proto::v1;
 use okno_templates::{complex as form, data};
 
@@ -68,7 +68,13 @@ pub fn receipt(cases: &[Case], world: Dated<'_>) -> Option<form::Receipt> {
     };
     let lines: Vec<_> = cases.iter().map(line).collect();
     let mut applicants: Vec<data::Applicant> = Vec::new();
-    for one in lines.iter().flat_map(|line| &line.case.applicants) {
+    // A case that has ended can no longer be corrected, so an open one speaks for the same person.
+    let current = Vec::from_iter(cases.iter().filter(|case| case.is_open()).flat_map(Case::parties));
+    let listed = cases.iter().zip(&lines).flat_map(|(case, line)| {
+        let is_listed = |party: &Party| case.is_open() || current.iter().all(|one| !one.is_same(party));
+        Vec::from_iter(line.case.applicants.iter().zip(case.parties()).filter(|(_, party)| is_listed(party)))
+    });
+    for (one, _) in listed {
         let key = (&one.party.name, &one.party.birth_date, &one.signs);
         if applicants.iter().all(|known| (&known.party.name, &known.party.birth_date, &known.signs) != key) {
             applicants.push(one.clone());

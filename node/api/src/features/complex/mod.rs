@@ -104,6 +104,7 @@ async fn render_receipt(
     if cases.iter().any(|one| one.head().number.is_none()) {
         return Err(refused("Номер дела ещё присваивается", "cases that have got their numbers: try again"));
     }
+    complex::expect_same_applicants(&cases).map_err(Failure::Refused)?;
     receipt.status_address = call.form_renderer.status_address();
     receipt.printed = sheets::act(&world.directory, &case.head().office, &now(&call));
     let number = receipt.number.clone();

@@ -21,9 +21,11 @@ use okno_domain::{
     entity::{EntityRef, Kind},
     level,
     office_sync::HallOwner,
-    refusal::{CASE_NOT_ON_TRANSFER, SENDER_OFFLINE, TRANSFER_EXISTS, TRANSFER_UNKNOWN, refuse},
+    refusal::{
+        CASE_NOT_ON_TRANSFER, SENDER_OFFLINE, TRANSFER_EXISTS, TRANSFER_NOT_PRINTED, TRANSFER_UNKNOWN, refuse,
+    },
     transfer::{
-        AuthorityResponse, Command, LineStatus, Purpose, Reply, State, Transfer, parse_id, transfer_id,
+        AuthorityResponse, Command, LineStatus, Print, Purpose, Reply, State, Transfer, parse_id, transfer_id,
     },
     typed,
 };
@@ -187,14 +189,15 @@ pub async fn print(call: NodeWrite, message: v1::PrintTransferRequest) -> Result
     let id = id_from(&call, &message.transfer_id)?;
     call.read_barrier(None).await?;
     let transfer = call.readable_transfer(&id)?;
-    let file = match transfer.print().filter(|_| transfer.head().handed.is_some()) {
-        Some(print) => print.file.clone(),
+    let Print { revision, file, rows } = match transfer.print().filter(|_| transfer.head().handed.is_some()) {
+        Some(print) => print.clone(),
         None => {
             transfer.expect_complete().map_err(Failure::Refused)?;
+            call.prepare_register(&transfer, None).await?;
             sheet::print(&call, &transfer).await?
         }
     };
-    let command = Command::KeepPrint { revision: transfer.head().revision, file };
+    let command = Command::KeepPrint { revision, file, rows };
     let (transfer, meta) = call.transfer_command(&id, command, |_| true).await?;
     Ok(v1::PrintTransferResponse { meta, transfer: Some(convert::transfer(&transfer)) })
 }
@@ -205,14 +208,19 @@ pub async fn hand_over(
 ) -> Result<v1::HandOverTransferResponse> {
     let id = id_from(&call, &message.transfer_id)?;
     call.read_barrier(None).await?;
-    // The register itself answers every other call, also the retry of one that has succeeded.
-    if call.transfer(&id).is_ok_and(|found| found.destination().is_some() && found.state() == State::Open) {
-        call.expect_sender_informed(&call.readable_transfer(&id)?)?;
-    }
     let command = Command::HandOver {
         given_by: typed::line(&message.given_by),
         taken_by: typed::line(&message.taken_by),
     };
+    // The register itself answers every other call, also the retry of one that has succeeded.
+    if call.find_transfer(&id)?.is_some_and(|found| found.state() == State::Open) {
+        let transfer = call.readable_transfer(&id)?;
+        call.expect_sender_informed(&transfer)?;
+        if sheet::is_outdated(&call, &transfer, &sheet::cases(&call, &transfer)?) {
+            return Err(Failure::Refused(refuse(TRANSFER_NOT_PRINTED)));
+        }
+        call.prepare_register(&transfer, Some(&command)).await?;
+    }
     let (transfer, meta) = call.transfer_command(&id, command, Transfer::is_settled).await?;
     Ok(v1::HandOverTransferResponse { meta, transfer: Some(convert::transfer(&transfer)) })
 }
@@ -282,16 +290,14 @@ pub async fn get(call: NodeRead, message: v1::GetTransferRequest) -> Result<v1::
     let transfer = call.readable_transfer(&id)?;
     call.record_read(&format!("transfer {id}"))?;
     let lines = sheet::cases(&call, &transfer)?;
-    let world = call.query.world();
+    let (world, mut shown) = (call.query.world(), convert::transfer(&transfer));
+    shown.print.take_if(|_| sheet::is_outdated(&call, &transfer, &lines));
     let lines = lines.iter().map(|(line, case)| convert::line(&transfer, line, case, call.dated(&world)));
     let lines = match call.courier_scope() {
         Some(_) => lines.map(for_courier).collect(),
         None => lines.collect(),
     };
-    Ok(v1::GetTransferResponse {
-        meta,
-        transfer: Some(v1::Transfer { lines, ..convert::transfer(&transfer) }),
-    })
+    Ok(v1::GetTransferResponse { meta, transfer: Some(v1::Transfer { lines, ..shown }) })
 }
 
 /// Keeps only what a courier needs to count the files in a bag.

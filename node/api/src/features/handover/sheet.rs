@@ -12,9 +12,10 @@ use okno_domain::case::ledger::custody::{Holder, Item};
 use okno_domain::{
     case::{Case, Document, DocumentForm, DocumentHandling, Lifecycle, Outcome, set::Medium},
     catalogue::Service,
-    file::FileRef,
+    exchange::sha256,
+    level,
     time::local_date,
-    transfer::{Line, Purpose, Transfer},
+    transfer::{Line, Print, Purpose, State, Transfer},
 };
 use okno_templates::{Form, data};
 
@@ -30,19 +31,15 @@ pub fn cases<'a>(backend: &Backend, transfer: &'a Transfer) -> Result<Vec<(&'a L
     })
 }
 
-/// Prints the register's current state. The returned file is on a quorum, but the register does not refer to
-/// it yet.
-pub async fn print(call: &Call, transfer: &Transfer) -> Result<FileRef> {
-    let world = call.query.world();
-    let root = transfer.head();
-    let office = world.directory.office(transfer.office());
-    let rows = cases(call, transfer)?.into_iter().map(|(line, case)| {
+fn rows(call: &Call, transfer: &Transfer, cases: &[(&Line, Case)]) -> Vec<data::RegisterRow> {
+    let (world, root) = (call.query.world(), transfer.head());
+    let rows = cases.iter().map(|(line, case)| {
         let service = case.service(call.dated(&world));
         let contact =
             case.applicants().next().map(|applicant| applicant.contact().clone()).unwrap_or_default();
         let contacts: Vec<_> =
             [contact.phone, contact.email].into_iter().filter(|one| !one.is_empty()).collect();
-        let set = || service.map(|service| describe_set(&case, service)).unwrap_or_default();
+        let set = || service.map(|service| describe_set(case, service)).unwrap_or_default();
         let has_result = case.has_result();
         data::RegisterRow {
             number: case.head().public_number().map(|number| number.to_string()).unwrap_or_default(),
@@ -58,18 +55,38 @@ pub async fn print(call: &Call, transfer: &Transfer) -> Result<FileRef> {
                         .papers()
                         .filter(|(item, holder)| *item != Item::Result && *holder == Holder::Centre);
                     let names = originals.map(|(item, _)| {
-                        crate::features::cases::papers::name(&case, item, call.dated(&world))
+                        crate::features::cases::papers::name(case, item, call.dated(&world))
                     });
-                    Vec::from_iter([describe_result(&case).to_owned()].into_iter().chain(names)).join("; ")
+                    Vec::from_iter([describe_result(case).to_owned()].into_iter().chain(names)).join("; ")
                 }
             },
-            note: match incomplete_reason(transfer, line, &case, call.dated(&world)) {
+            note: match incomplete_reason(transfer, line, case, call.dated(&world)) {
                 "" => String::new(),
                 reason => format!("Комплект неполон: {reason}"),
             },
         }
     });
-    let rows: Vec<_> = rows.collect();
+    rows.collect()
+}
+
+fn digest(rows: &[data::RegisterRow]) -> [u8; 8] {
+    let hash = sha256(serde_json::json!(rows).to_string().as_bytes());
+    std::array::from_fn(|at| hash[at])
+}
+
+/// Returns true if the register is open, and its printed sheet no longer says what its cases do.
+pub fn is_outdated(call: &Call, transfer: &Transfer, cases: &[(&Line, Case)]) -> bool {
+    let printed = transfer.print().filter(|_| transfer.state() == State::Open).and_then(|print| print.rows);
+    printed.is_some_and(|printed| printed != digest(&rows(call, transfer, cases)))
+}
+
+/// Prints the register's current state. The returned file is on a quorum, but the register does not refer to
+/// it yet.
+pub async fn print(call: &Call, transfer: &Transfer) -> Result<Print> {
+    let (world, root) = (call.query.world(), transfer.head());
+    let office = world.directory.office(transfer.office());
+    let rows = rows(call, transfer, &cases(call, transfer)?);
+    let stated = level::allows(call.platform.level(), level::DELIVERIES).then(|| digest(&rows));
     let only = rows.first().filter(|first| rows.iter().all(|row| row.service == first.service));
     let officer = call.caller().id.to_string();
     let today = local_date(call.query.applied().1, office.map_or(0, |office| office.utc_offset_minutes));
@@ -92,7 +109,8 @@ pub async fn print(call: &Call, transfer: &Transfer) -> Result<FileRef> {
         Purpose::Sets | Purpose::Office => Form::TransferRegister,
         Purpose::Unclaimed => Form::UnclaimedRegister,
     };
-    Ok(call.print_form(transfer.office(), form, None, sheet).await?.file)
+    let file = call.print_form(transfer.office(), form, None, sheet).await?.file;
+    Ok(Print { revision: root.revision, file, rows: stated })
 }
 
 fn describe_set(case: &Case, service: &Service) -> String {

@@ -89,7 +89,7 @@ pub(crate) fn disclose_case(call: &Call, case: &Case) -> Result<v1::TelephoneCas
     call.record_read(case.id())?;
     let world = call.query.world();
     let view = cases::convert::case(case, call.dated(&world), call.context.language);
-    let office = world.directory.serving(case.applicant_office()).cloned().unwrap_or_default();
+    let office = world.directory.office(case.applicant_office(&world.directory)).cloned().unwrap_or_default();
     Ok(v1::TelephoneCase {
         number: case.head().public_number().map(|number| number.to_string()).unwrap_or_default(),
         state: to_wire(&case.applicant_state()),
@@ -98,7 +98,7 @@ pub(crate) fn disclose_case(call: &Call, case: &Case) -> Result<v1::TelephoneCas
         suspended_until: view.suspension.map(|suspension| suspension.until).unwrap_or_default(),
         keep_until: view.keep_until,
         service: view.service,
-        office: case.applicant_office().to_owned(),
+        office: case.applicant_office(&world.directory).to_owned(),
         service_name: view.service_name,
         office_name: office.name,
         office_address: office.address,

@@ -46,7 +46,8 @@ fn boxes(
     } }
 }
 
-/// Renders the boxes of a step's form. A file that was attached before a refusal may grant the service, so it is not ticked.
+/// Renders the boxes of a step's form. A file that was attached before a refusal may grant the service, so it is not ticked. Where
+/// files cannot be named, the clerk must confirm that it is the refusal.
 pub fn step_boxes(signed: &SignedIn, step: &str, case: &v1::Case, catalogue: &Catalogue) -> Html {
     let has_file = case.documents.iter().any(|one| one.kind == RESULT && !one.superseded);
     html! {
@@ -56,6 +57,10 @@ pub fn step_boxes(signed: &SignedIn, step: &str, case: &v1::Case, catalogue: &Ca
                 "В деле есть файл результата, и он может быть выдан вместе с отказом. Если это не сам отказ, сначала вычеркните его или внесите отказ позже.",
                 "The case has a result file, which may leave with the refusal. Unless it is the refusal itself, strike it first, or enter the refusal later.",
             )) }
+            label.one {
+                input type="checkbox" required;
+                (signed.l.t("Файл результата в деле — это сам отказ", "The case's result file is the refusal itself"))
+            }
         }
     }
 }

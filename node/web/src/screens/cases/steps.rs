@@ -195,7 +195,12 @@ fn consequence(l: Language, step: &str) -> &'static str {
 /// Shows which case a step concerns and what follows from it, with the step's fields.
 async fn confirm(signed: SignedIn, Path((id, step)): Path<(String, String)>) -> PageResult {
     let (l, back, step) = (signed.l, format!("/cases/{id}"), step.as_str());
-    let case = case(&signed, &id).await?;
+    let mut case = case(&signed, &id).await?;
+    if step == "interagency-answered" {
+        // Only its channel answers an electronic request.
+        let sent = signed.call(v1::ListExchangesRequest { case_id: id.clone(), read: None }).await?.exchanges;
+        case.interagency_requests.retain(|request| sent.iter().all(|one| one.number != request.number));
+    }
     let (catalogue, people) = tokio::join!(Catalogue::of(&signed, &case), people(&signed, &case.office));
     let catalogue = catalogue?;
     if !available(&signed, &case, &catalogue.service).contains(&step) || is_handing_out(step, &case) {

@@ -46,7 +46,8 @@ pub fn section(l: Language, case: &v1::Case, offices: &[v1::Office]) -> Html {
                 @if names.len() > NAMED_MAX { " " a href="#papers" { (l.t("и ещё ", "and ")) (names.len() - NAMED_MAX) (l.t("", " more")) } }
                 @if *holder == PaperHolder::Centre && location.in_transit_to.is_empty() { " " small { (office(case.location.as_ref().map_or(&case.office, |own| &own.holding_office))) } }
             } }
-            @if held.is_empty() { p { (l.t("Оригиналов для возврата и результата в деле не записано.", "The case records no original to return, and no result.")) } }
+            @if !case.old_number.is_empty() { p { (l.t("Дело перенесено без описи документов. Оригиналы сверяйте по бумажной описи.", "The case was imported without its list of documents. Check the originals against the paper list.")) } }
+            @else if held.is_empty() { p { (l.t("Оригиналов для возврата и результата в деле не записано.", "The case records no original to return, and no result.")) } }
             @if location.issuing_office != location.holding_office { p { (l.t("Место выдачи: ", "To be collected in: ")) (office(&location.issuing_office)) } }
             h2 { (l.t("Кто что должен", "Who owes what")) }
             @if crate::ui::is_blank(&debts) { p { (l.t("Недостающих документов и платежей не записано.", "No missing document or payment is recorded.")) } } @else { (debts) }

@@ -160,7 +160,8 @@ pub fn payments_of(case: &v1::Case) -> Vec<v1::CasePayment> {
     }
 }
 
-/// Returns true if two references differ at most in the separators that a node may have removed.
+/// Returns true if two references differ at most in the separators that a node may have removed. This tells whether a clerk
+/// has changed the text. [`okno_application::receipts::overlap`] tells whether it is the same money.
 pub fn is_same(one: &str, other: &str) -> bool {
     let [one, other] =
         [one, other].map(|reference| reference.chars().filter(|letter| letter.is_alphanumeric()));
@@ -245,8 +246,10 @@ pub async fn store(
         return Ok(());
     }
     let mut is_reused = false;
-    let is_replaced =
-        |reference: &str| is_own(reference) || payment.is_some_and(|new| is_same(reference, &new.reference));
+    let is_replaced = |reference: &str| {
+        is_own(reference)
+            || payment.is_some_and(|new| okno_application::receipts::overlap(reference, &new.reference))
+    };
     let rests =
         Vec::from_iter(now.cases.iter().map(|case| due.saturating_sub(shares::held(case, is_replaced))));
     for (n, case_id) in now.cases.iter().map(|case| case.case_id.clone()).enumerate() {

@@ -49,9 +49,16 @@ pub async fn show(signed: SignedIn, Path(id): Path<String>, Query(query): Query<
     // Every case stores its own receipt, which records what was accepted and promised.
     let ((copies, notes), request_of_case) =
         tokio::try_join!(prints::receipts(&signed, &case, query.print), complex::of(&signed, &id))?;
+    let own_sheet = html! { (notes) (prints::sheet(l, &copies, query.print)) };
     let sheet = match request_of_case {
-        Some(_) => prints::sheet(l, &complex::receipt(&signed, &id).await?, false),
-        None => html! { (notes) (prints::sheet(l, &copies, query.print)) },
+        Some(_) => match complex::receipt(&signed, &id).await {
+            // The case is accepted all the same, so the visitor gets its own receipt.
+            Err(error) if error.is(reason::FORM_NOT_DUE) => {
+                html! { div.unprinted { (note(l, false, &error.text)) } (own_sheet) }
+            }
+            common => prints::sheet(l, &common?, false),
+        },
+        None => own_sheet,
     };
     let done = match case.route() {
         Route::OnTheSpot => l.t("Услуга оказана, дело ", "The service is done, case "),

@@ -11,7 +11,7 @@ use super::{
     moving, service, visits,
 };
 use crate::prelude::*;
-use okno_application::payee::Destination;
+use okno_application::{payee::Destination, receipts::overlap};
 use std::collections::BTreeMap;
 
 /// The draft's field that holds the [`Carried`] payments, in JSON.
@@ -38,11 +38,7 @@ impl Carried {
 
     /// Returns the sum, without the payment that the clerk has typed again.
     pub fn kopecks_beside(&self, typed: &str) -> u64 {
-        self.0
-            .iter()
-            .filter(|(reference, _)| !fee::is_same(reference, typed))
-            .map(|(_, sums)| sums.kopecks)
-            .sum()
+        self.0.iter().filter(|(reference, _)| !overlap(reference, typed)).map(|(_, sums)| sums.kopecks).sum()
     }
 
     pub fn has(&self, reference: &str) -> bool {
@@ -162,9 +158,8 @@ pub async fn place(reception: &Reception, cases: &[v1::Case], due: u64, typed: &
     let dropped = dropped(reception).await?;
     // Since the cases were dropped, somebody may have applied for a refund, or replaced the applicant.
     for case in dropped.iter().filter(|case| has_refund(case) || !have_common_party(case, &cases[0])) {
-        for one in fee::payments_of(case)
-            .iter()
-            .filter(|one| has_refund(case) || !fee::is_same(&one.reference, typed))
+        for one in
+            fee::payments_of(case).iter().filter(|one| has_refund(case) || !overlap(&one.reference, typed))
         {
             carried.0.remove(&one.reference);
         }
@@ -180,7 +175,7 @@ pub async fn place(reception: &Reception, cases: &[v1::Case], due: u64, typed: &
     let mut rests = Vec::from_iter(cases.iter().map(|case| due.saturating_sub(held(case, is_placed_later))));
     for (reference, sums) in carried.0.iter().filter(|(_, sums)| sums.kopecks > 0) {
         let total_kopecks = if cases.len() > 1 { sums.total.max(sums.kopecks) } else { sums.total };
-        let kopecks = if fee::is_same(reference, typed) { 0 } else { sums.kopecks };
+        let kopecks = if overlap(reference, typed) { 0 } else { sums.kopecks };
         for (n, paid_kopecks) in split(kopecks, &rests).into_iter().enumerate() {
             let payment = v1::CasePayment {
                 reference: reference.clone(),
@@ -266,7 +261,7 @@ pub async fn left_behind(reception: &Reception) -> PageResult<Html> {
     let left = |case: &v1::Case| {
         let refundable = case.obligations.as_ref().map_or(0, |owed| owed.refundable_kopecks);
         let typed = reception.fields.get("fee_reference");
-        refundable.min(held(case, |reference| carried.has(reference) || fee::is_same(reference, typed)))
+        refundable.min(held(case, |reference| carried.has(reference) || overlap(reference, typed)))
     };
     Ok(html! {
         @for case in dropped(reception).await?.iter().filter(|case| left(case) > 0) {

@@ -24,6 +24,8 @@ pub enum Plant {
     OtherPassport,
     /// A second party has got the first one's copy.
     OtherCollector,
+    /// An original is with the applicant in the case that accounts for it, and the others still refer to that case.
+    VanishedOriginal,
     LostPayment,
     /// A case shows a rouble less than was paid.
     ShortPayment,
@@ -73,6 +75,12 @@ impl Plant {
 
     /// Corrupts the response of `GetCase`.
     pub fn corrupt_case(self, case: &mut v1::Case) {
+        if self == Self::VanishedOriginal {
+            let papers = case.obligations.iter_mut().flat_map(|owed| &mut owed.papers);
+            papers
+                .filter(|one| one.held_by.is_empty())
+                .for_each(|one| one.set_holder(v1::PaperHolder::Recipient));
+        }
         let (Some(fee), Some(owed), Some(ledger)) = (&mut case.fee, &mut case.obligations, &mut case.ledger)
         else {
             return;

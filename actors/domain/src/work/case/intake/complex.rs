@@ -16,12 +16,14 @@ use crate::{
     case::{
         Case, Lifecycle, Outcome, Reply, State, StepKind, Suspension, check,
         decide::{done, known},
+        printable::not_due,
     },
     catalogue::Route,
     entity::{Context, Decision, EntityRef, Refusal, Row, Send, TimerChange, unexpected},
     message::Message,
     mutants::{self, Fault},
     number::CaseNumber,
+    privacy::Party,
     refusal::{CASE_LIMIT, CASE_NOT_WAITING, CASE_WAITING, COMPLEX_REQUEST_IMPOSSIBLE, refuse},
     rows,
     validators::expect_text,
@@ -102,6 +104,31 @@ pub fn overall_deadline(cases: &[Case]) -> Option<Date> {
     let counted = cases.iter().filter(|case| case.complex_status() != Status::Withdrawn);
     let days: Option<Vec<_>> = counted.map(|case| Some(case.root.deadline()?.date)).collect();
     days?.into_iter().max()
+}
+
+/// Refuses a request's receipt while its open cases give one person different names or birth dates. It would list two applicants.
+pub fn expect_same_applicants(cases: &[Case]) -> Result<(), Refusal> {
+    let open = cases.iter().filter(|case| case.is_open());
+    let parties =
+        Vec::from_iter(open.flat_map(|case| case.parties().into_iter().map(move |one| (case, one))));
+    for (n, (case, one)) in parties.iter().enumerate() {
+        let disagrees = |(other_case, other): &&(&Case, Party)| {
+            other_case.id() != case.id()
+                && one.is_same(other)
+                && (one.name(), one.field("birth_date")) != (other.name(), other.field("birth_date"))
+        };
+        if let Some((other, _)) = parties[..n].iter().find(disagrees) {
+            let [first, second] = [other, case]
+                .map(|case| case.root.public_number().map(|number| number.to_string()).unwrap_or_default());
+            return Err(not_due(
+                &format!(
+                    "В делах {first} и {second} у заявителя разные имя или дата рождения. Исправьте сведения, а потом напечатайте общую расписку"
+                ),
+                &format!("the same name and birth date of the applicant in the cases {first} and {second}"),
+            ));
+        }
+    }
+    Ok(())
 }
 
 fn require(holds: bool, russian: &str, english: &str) -> Result<(), Refusal> {

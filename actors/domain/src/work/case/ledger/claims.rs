@@ -10,7 +10,6 @@ use super::{
     money::{Payment, changed, sum},
     nothing,
     plans::Plan,
-    receipts::receipts,
 };
 use crate::{
     case::{Case, Event, Reply, State, amend::explained, copies::Audience, printable::not_due},
@@ -20,6 +19,7 @@ use crate::{
     mutants::{self, Fault},
     refusal::{PAYMENT_CONFLICT, PAYMENT_UNJUDGED, refuse},
 };
+use okno_application::receipts::{overlap, receipts};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -93,6 +93,26 @@ impl Case {
         self.ledger().claims.iter().any(|claim| claim.standing == standing)
     }
 
+    /// Returns true if a standing application for a refund was printed while the case had this claim.
+    fn is_named_by_refund(&self, claim: &Claim) -> bool {
+        self.refunds().any(|print| claim.claimed_ms <= print.stamp.at_ms)
+    }
+
+    /// Returns the payments that count against other cases: the case's own, and those whose number was corrected or removed after
+    /// an application for a refund had named it. The bank pays that application out by the printed number.
+    pub fn bound_payments(&self) -> Vec<Payment> {
+        let mut payments = self.payments();
+        for claim in &self.ledger().claims {
+            if payments.iter().all(|own| !overlap(&own.reference, &claim.reference))
+                && self.is_named_by_refund(claim)
+            {
+                let share = self.balance_for(0).applied;
+                payments.push(Payment { reference: claim.reference.clone(), share, total: 0, checked: true });
+            }
+        }
+        payments
+    }
+
     /// Returns the payments that have no verdict.
     pub fn unjudged(&self) -> Vec<Payment> {
         self.payments().into_iter().filter(|payment| !self.claim_on(payment).standing.is_judged()).collect()
@@ -144,6 +164,7 @@ impl Case {
         let is_untouched = old == new
             && self.ledger().money.taken == after.ledger().money.taken
             && self.ledger().money.given == after.ledger().money.given
+            && self.ledger().money.cancelled == after.ledger().money.cancelled
             && self.applicants == after.applicants;
         if !level::allows(context.level, level::CLAIMS) || is_untouched && !is_revived {
             return None;
@@ -195,7 +216,16 @@ impl Case {
                 ..fresh
             }
         };
-        let claims = Vec::from_iter(new.iter().map(follow));
+        let mut claims = Vec::from_iter(new.iter().map(follow));
+        // A claim that a refund names stays behind those on the payments, whatever happens to its own one.
+        for known in old.iter().map(|one| self.claim_on(one)).chain(self.ledger().claims.iter().cloned()) {
+            let is_held = known.standing != Standing::Disputed || known.yielded > 0;
+            let is_kept =
+                claims.iter().any(|one| one.reference == known.reference && after.is_named_by_refund(one));
+            if is_held && !is_kept && after.is_named_by_refund(&known) {
+                claims.push(Claim { standing: Standing::Granted, yielded: 0, ..known });
+            }
+        }
         (claims != self.ledger().claims).then(|| Entry::Claims(claims).into())
     }
 
@@ -227,7 +257,7 @@ impl Case {
                 })
             })
         };
-        other.payments().into_iter().filter(is_same).collect()
+        other.bound_payments().into_iter().filter(is_same).collect()
     }
 
     /// Returns how much of a payment this case holds against others. Money whose refund was applied for is gone in any case.

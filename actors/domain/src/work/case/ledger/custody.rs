@@ -182,7 +182,18 @@ impl Case {
 
     /// Returns true if the authority must send papers back.
     pub fn is_recalled(&self) -> bool {
+        // An imported case lists no papers, so its whole set is awaited until a clerk archives the case.
+        let has_unlisted_set = self.imported.is_some()
+            && self.state() == State::Withdrawn
+            && self.paper_sending().is_some_and(|sent| {
+                self.history()
+                    .skip_while(|one| *one != sent)
+                    .all(|one| one.step.kind() != StepKind::ReturnForCorrection)
+            })
+            && self.decision().is_none()
+            && self.placement().is_none();
         self.note(Topic::Recall).is_some()
+            || has_unlisted_set
             || self.is_withdrawn() && self.set_holder() == Holder::Authority
             || self.state().is_over()
                 && self.papers().any(|(item, holder)| holder == Holder::Authority && self.is_owed(item))

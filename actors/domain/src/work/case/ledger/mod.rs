@@ -7,8 +7,8 @@ pub mod claims;
 pub mod custody;
 pub mod money;
 mod moves;
+mod originals;
 pub mod plans;
-mod receipts;
 pub mod rehearsal;
 pub mod results;
 pub mod subject;
@@ -31,6 +31,7 @@ use crate::{
 use claims::{Claim, Standing, Verdict};
 use custody::{Holder, Item, Move, Ticks};
 use money::{Money, Payment, PaymentChange};
+use okno_application::receipts::receipts;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -331,9 +332,9 @@ impl Case {
     /// Returns the index keys of the payments, apart from the root's row for the text before the first comma.
     fn payment_keys(&self) -> Vec<ApplicantKey> {
         let reference = self.root.fee.as_ref().map_or("", |fee| &fee.reference);
-        let payments = self.payments();
-        let receipts = payments.iter().flat_map(|payment| receipts::receipts(&payment.reference));
-        let numbers = receipts.take(money::PAYMENTS_MAX).filter_map(|one| one.key());
+        let payments = self.bound_payments();
+        let receipts = payments.iter().flat_map(|payment| receipts(&payment.reference));
+        let numbers = receipts.take(money::PAYMENTS_MAX).filter_map(|one| payment_key(one.number()));
         numbers.filter(|key| Some(*key) != payment_key(reference)).collect()
     }
 

@@ -5,9 +5,12 @@
 //! - paid = used + refundable + applied for + moved + disputed.
 //! - `Root::fee` is the sum of the payments. After `RecordFee` has replaced it, it is the only payment.
 
-use super::{Entry, nothing, receipts::receipts};
+use super::{Entry, nothing};
 use crate::{
-    case::{Case, CaseFee, Event, FeeRecord, FeeStatus, Reply, State, amend::explained, prints::Print},
+    case::{
+        Case, CaseFee, Event, FeeRecord, FeeStatus, Reply, State, amend::explained, copies::payment_key,
+        prints::Print,
+    },
     catalogue::Dated,
     entity::{Context, Decision, Refusal},
     level, limits,
@@ -17,6 +20,7 @@ use crate::{
     since::Since,
     validators::expect_line,
 };
+use okno_application::receipts::{overlap, receipts};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -81,13 +85,16 @@ pub struct Balance {
 impl Payment {
     /// Returns the index keys under which other cases may list this payment. A record from below feature level 11 may name several.
     pub fn keys(&self) -> impl Iterator<Item = ApplicantKey> {
-        receipts(&self.reference).into_iter().flat_map(|receipt| receipt.lookup_keys())
+        receipts(&self.reference).into_iter().flat_map(|receipt| {
+            let mut keys =
+                Vec::from_iter([receipt.number(), receipt.typed].into_iter().filter_map(payment_key));
+            keys.dedup();
+            keys
+        })
     }
 
     pub fn is_same(&self, other: &Self) -> bool {
-        let theirs = receipts(&other.reference);
-        self.reference == other.reference
-            || receipts(&self.reference).iter().any(|own| theirs.iter().any(|one| own.is_same(one)))
+        overlap(&self.reference, &other.reference)
     }
 }
 

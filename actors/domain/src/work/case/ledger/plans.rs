@@ -14,6 +14,7 @@ use crate::{
     catalogue::Dated,
     entity::{Principal, Refusal},
     mutants::{self, Fault},
+    privacy::Party,
     refusal::{CORRECTION_IMPOSSIBLE, FIELD_INVALID},
 };
 
@@ -55,11 +56,6 @@ impl Case {
         !others.is_empty() && others.iter().all(|party| own.iter().any(|one| one.is_surely(party)))
     }
 
-    /// Returns true if the other case accounts for one of this case's originals. That outlasts a correction which ends their batch.
-    pub fn refers_to(&self, other: &Self) -> bool {
-        self.papers().any(|(_, holder)| matches!(holder, Holder::Case(id) if id == other.id()))
-    }
-
     /// Returns the id of the annulled case that this one continues.
     pub fn moved_from(&self) -> Option<&str> {
         self.ledger().money.taken.as_ref().map(|(from, _)| from.as_str())
@@ -67,94 +63,6 @@ impl Case {
 
     pub(super) fn order(&self, command: impl Into<Command>) -> (String, Command) {
         (self.id.to_string(), command.into())
-    }
-
-    /// Plans the move of a paper, unless it has that holder.
-    fn place(&self, item: Item, to: Holder) -> Option<(String, Command)> {
-        (self.holder(item)? != to)
-            .then(|| self.order(Ledger::Move { items: vec![item], to, note: String::new(), seen: None }))
-    }
-
-    /// Pairs this case's originals with the rows that list the same papers in another.
-    fn twins_in(&self, other: &Self) -> Vec<(Item, Item)> {
-        let mut left = Vec::from_iter(other.documents().filter(|one| one.is_returnable()));
-        let pairs = self.documents().filter(|one| one.is_returnable()).filter_map(|own| {
-            let find =
-                |kind: &str| left.iter().position(|one| one.kind == kind && one.reference == own.reference);
-            let at = find(&own.kind).or_else(|| find(crate::case::check::OTHER))?;
-            Some((Item::Document(own.number), Item::Document(left.remove(at).number)))
-        });
-        pairs.collect()
-    }
-
-    /// Plans that another case accounts for the originals which lie with its own set. For the others, it refers to this case.
-    fn pass_originals(&self, to: &Self) -> Plan {
-        let mut plan = Plan::new();
-        for (own, twin) in self.twins_in(to) {
-            match self.holder(own) {
-                Some(holder) if holder == to.set_holder() && self.paper_lies_in(to.holding_office()) => plan
-                    .extend(
-                        to.place(twin, holder)
-                            .into_iter()
-                            .chain(self.place(own, Holder::Case(to.id.to_string()))),
-                    ),
-                Some(Holder::Centre | Holder::Authority) => {
-                    plan.extend(to.place(twin, Holder::Case(self.id.to_string())))
-                }
-                _ => {}
-            }
-        }
-        plan
-    }
-
-    /// Returns true if this case has ended, and its original that lay in the centre is with the applicant in `after`.
-    fn returns_late(&self, after: &Self, item: Item) -> bool {
-        !self.is_open()
-            && self.holder(item) == Some(Holder::Centre)
-            && after.holder(item) == Some(Holder::Recipient)
-    }
-
-    /// Returns true if this case's reference to another's original has become the paper itself in `after`.
-    fn calls_in(&self, after: &Self, item: Item) -> bool {
-        matches!(self.holder(item), Some(Holder::Case(_))) && after.holder(item) == Some(Holder::Centre)
-    }
-
-    /// Returns true if the change to `after` may concern an original that cases share.
-    pub(super) fn moves_shared_original(&self, after: &Self) -> bool {
-        self.ledger().moves.len() < after.ledger().moves.len()
-            && self.papers().any(|(item, _)| self.returns_late(after, item) || self.calls_in(after, item))
-    }
-
-    /// Refuses to return an original that has come back after this case's end, while another case has yet to send it.
-    pub(super) fn expect_unneeded(&self, after: &Self, other: &Self) -> Result<(), Refusal> {
-        let is_needed = |(own, twin): (Item, Item)| {
-            self.returns_late(after, own) && other.holder(twin) == Some(Holder::Case(self.id.to_string()))
-        };
-        if !other.awaits_transfer() || !self.twins_in(other).into_iter().any(is_needed) {
-            return Ok(());
-        }
-        let number = other.root.number.map(|number| number.to_string()).unwrap_or_default();
-        conflict(
-            &format!(
-                "Один из этих оригиналов нужен делу {number}. Отметьте в нём «Поступили в МФЦ», и оригинал перейдёт туда"
-            ),
-            &format!(
-                "Case {number} needs one of these originals: record its arrival there, and it passes to that case"
-            ),
-        )
-    }
-
-    /// Plans that the ended cases give up the originals whose arrival this case records.
-    pub(super) fn plan_calling_in(&self, after: &Self, linked: &[Self]) -> Plan {
-        let mut plan = Plan::new();
-        for other in linked.iter().filter(|other| !other.is_open()) {
-            for (own, twin) in self.twins_in(other) {
-                if self.calls_in(after, own) && other.holder(twin) == Some(Holder::Centre) {
-                    plan.extend(other.place(twin, Holder::Case(self.id.to_string())));
-                }
-            }
-        }
-        plan
     }
 
     /// Plans a step that the clerk takes in several cases. `related` are the other cases of the batch.
@@ -182,7 +90,7 @@ impl Case {
                 .with("with_case_ids", "cases of the same batch")
             })?;
             if step.kind().hands_out() {
-                plan.extend(self.plan_copies(other, &step)?);
+                plan.extend(self.plan_copies(other, &step, ticks.is_some())?);
             } else if other.state() == State::Draft {
                 if step == Step::Accept {
                     plan.extend(
@@ -204,7 +112,8 @@ impl Case {
     }
 
     /// Plans the hand-out of another case's copies to the people whom a step serves in this one. Their ids may differ there.
-    fn plan_copies(&self, other: &Self, step: &Step) -> Result<Plan, Refusal> {
+    /// If the clerk `has_ticked` the originals that go back, one that only the other case lists stays owed, because it had no box.
+    fn plan_copies(&self, other: &Self, step: &Step, has_ticked: bool) -> Result<Plan, Refusal> {
         let (Step::Issue { received_by, paper_copy } | Step::HandOut { received_by, paper_copy, .. }) = step
         else {
             return Ok(Plan::new());
@@ -225,32 +134,16 @@ impl Case {
         }
         let mut plan = if served.is_empty() { Plan::new() } else { other.pass_originals(self) };
         for party in parties.iter().filter(|party| other.hand_out_to(party.id).is_none()) {
-            plan.push(other.order(Command::Advance {
-                step: Step::HandOut {
-                    party: party.id,
-                    received_by: received_by.clone(),
-                    paper_copy: *paper_copy,
-                },
-            }));
+            let step =
+                Step::HandOut { party: party.id, received_by: received_by.clone(), paper_copy: *paper_copy };
+            plan.push(if has_ticked {
+                let ticks = Some(Ticks { returned: Vec::new(), rest_kept: false });
+                other.order(Ledger::Step { step, ticks, needed: String::new() })
+            } else {
+                other.order(Command::Advance { step })
+            });
         }
         Ok(plan)
-    }
-
-    /// Plans that a draft which is accepted takes the originals of the annulled case that it continues.
-    pub(super) fn plan_taking_originals(&self, linked: &[Self]) -> Result<Plan, Refusal> {
-        let Some(old) = linked.iter().find(|old| Some(old.id()) == self.moved_from()) else {
-            return Ok(Plan::new());
-        };
-        let is_gone = |item| {
-            old.last_move(item).is_some_and(|last| matches!(last.to, Holder::Recipient | Holder::Lost))
-        };
-        if old.twins_in(self).into_iter().any(|(own, _)| is_gone(own)) {
-            return conflict(
-                "По аннулированному делу оригиналы уже возвращены или утрачены. Уберите их на шаге «Документы». Если их принесли снова, запишите в том деле «Поступили в МФЦ»",
-                "The annulled case has returned or lost some of these originals: leave them out, or record their arrival there",
-            );
-        }
-        Ok(old.pass_originals(self))
     }
 
     /// Plans that a draft gives back the money that it took, because it ends unaccepted or has become a stranger's.
@@ -283,25 +176,29 @@ impl Case {
         ]
     }
 
-    /// Plans that the next case of a batch takes over the notices of this one, which ends. It takes the originals too, unless a clerk
-    /// has said at the desk what happens to them.
-    pub(super) fn plan_leaving(&self, linked: &[Self], passes_originals: bool) -> Plan {
+    /// Plans that the next case of a batch takes over the notices of this one, which has ended in `after`. It takes the originals too,
+    /// unless a clerk has said at the desk what happens to them.
+    pub(super) fn plan_leaving(&self, after: &Self, linked: &[Self]) -> Plan {
         let open = Vec::from_iter(linked.iter().filter(|one| one.is_open()));
         let twin = open.iter().find(|one| one.applicants == self.applicants);
         let Some(next) = twin.or(open.first()) else {
             return Plan::new();
         };
-        let mut plan = if passes_originals { self.pass_originals(next) } else { Plan::new() };
-        for other in open.iter().filter(|one| passes_originals && one.id != next.id) {
-            let refers = other.papers().filter(|(_, holder)| *holder == Holder::Case(self.id.to_string()));
-            plan.extend(refers.filter_map(|(item, _)| other.place(item, Holder::Case(next.id.to_string()))));
-        }
-        if twin.is_some() && next.choice().is_none() && self.restrictions().last_withdrawal_ms().is_none() {
-            let common = self.choices().into_iter().find(|choice| choice.to.party == 0);
-            plan.extend(
-                common
-                    .map(|choice| next.order(Command::ChooseNotices(Box::new(Addresses::clone(&choice.to))))),
-            );
+        let is_erased = after.erased.is_some();
+        let is_at_desk = !is_erased
+            && after.steps().last().is_some_and(|last| last.step.kind().hands_out() && !last.is_download());
+        let passed = self.papers().filter(|_| !is_at_desk);
+        let mut plan = Plan::from_iter(passed.flat_map(|(item, _)| self.plan_heir(item, &open, is_erased)));
+        // A correction may have reached only one of the two cases.
+        let members = next.members();
+        let is_in_next = |owner: &Party| members.iter().any(|one| !one.is_former() && one.is_surely(owner));
+        if next.choice().is_none()
+            && self.restrictions().last_withdrawal_ms().is_none()
+            && let Some(common) = self.choices().into_iter().find(|choice| choice.to.party == 0)
+            && (twin.is_some()
+                || self.shares_batch_with(next) && self.owners_of(common).iter().all(is_in_next))
+        {
+            plan.push(next.order(Command::ChooseNotices(Box::new(Addresses::clone(&common.to)))));
         }
         plan
     }

@@ -4,9 +4,10 @@
 use super::{Command as Ledger, claims::Claimants, plans::Plan};
 use crate::{
     access,
-    case::{Case, Command, State},
+    case::{Case, Command, Lifecycle, State},
     entity::{Context, Entity, EntityRef, Kind, Origin, Principal, Refusal, Serves},
     level,
+    transfer::{self, Purpose, Transfer},
 };
 use std::collections::BTreeMap;
 
@@ -49,13 +50,12 @@ pub fn node() -> Principal {
 }
 
 impl Command {
-    /// Returns false for a command that changes neither a case's state nor its payments, and so needs no rehearsal.
+    /// Returns false for a command that changes neither a case's state nor its payments, takes no paper away, and so needs no rehearsal.
     pub const fn is_rehearsed(&self) -> bool {
         !matches!(
             self,
             Self::Open(_)
                 | Self::AddDocument { .. }
-                | Self::RemoveDocument { .. }
                 | Self::Scan(_)
                 | Self::ChooseNotices(_)
                 | Self::TakeOver
@@ -111,32 +111,72 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
             let mut after = self
                 .tried(&before, &own)
                 .map_err(|refusal| Stop::Refused { case: Box::new(before.clone()), refusal })?;
-            let implied = self.implied(&before, &after)?;
-            let is_alone = implied.is_empty();
-            for (id, command) in implied {
-                let other = self.copy(&id)?;
-                let order =
-                    Order { by_node: !self.works_on(&other) || other.is_blocked(), case: id, command };
-                let tried = self.tried(&other, &order);
-                // Ignored: the law requires an erasure, whatever another case says.
-                if tried.is_err() && after.erased.is_some() {
-                    break;
-                }
-                let changed = tried.map_err(|refusal| {
-                    Stop::Forbidden(if order.by_node || order.case == own.case {
-                        Refusal { details: BTreeMap::new(), ..refusal }
-                    } else {
-                        other.obstructs(refusal)
-                    })
-                })?;
-                self.copies.insert(order.case.clone(), changed);
-                orders.push(order);
-            }
-            if !is_alone {
+            let follow_ups = self.follow_ups(&before, &after)?;
+            if !follow_ups.is_empty() {
+                orders.extend(follow_ups);
                 after = self.tried(&self.copy(&own.case)?, &own).map_err(Stop::Forbidden)?;
             }
             self.copies.insert(own.case.clone(), after);
             orders.push(own);
+        }
+        Ok(orders)
+    }
+
+    /// Returns what must happen in other cases when a register of unclaimed results ends its own, which it does by messages. It is
+    /// nothing if the register refuses `hand_over`, or without one if the caller may not print it.
+    pub fn before_register(
+        &mut self,
+        register: &Transfer,
+        hand_over: Option<&transfer::Command>,
+    ) -> Result<Vec<Order>, Stop<C::Error>> {
+        let this = EntityRef { kind: Kind::Transfer, id: register.id().to_owned() };
+        let context = Context { this: &this, ..*self.context };
+        let allowed = match hand_over {
+            Some(command) => register
+                .authorise(command, &context)
+                .and_then(|()| register.decide(command, &context).map(drop)),
+            None => access::officer_of(&context, register.office()),
+        };
+        // Ignored: the register itself gives its refusal.
+        if allowed.is_err() || register.head().purpose != Purpose::Unclaimed {
+            return Ok(Vec::new());
+        }
+        // All of them end first, so that none inherits from another.
+        let mut changes = Vec::new();
+        for line in register.lines() {
+            let before = self.copy(&line.case)?;
+            let mut ended = before.clone();
+            ended.root.life = Lifecycle::Archived { after: State::Unclaimed };
+            self.copies.insert(line.case.clone(), ended.clone());
+            changes.push((before, ended));
+        }
+        let mut orders = Vec::new();
+        for (before, ended) in changes {
+            orders.extend(self.follow_ups(&before, &ended)?);
+        }
+        Ok(orders)
+    }
+
+    /// Tries what the change from `before` to `after` requires first on the other cases, and returns that.
+    fn follow_ups(&mut self, before: &Case, after: &Case) -> Result<Vec<Order>, Stop<C::Error>> {
+        let mut orders = Vec::new();
+        for (id, command) in self.implied(before, after)? {
+            let other = self.copy(&id)?;
+            let order = Order { by_node: !self.works_on(&other) || other.is_blocked(), case: id, command };
+            let tried = self.tried(&other, &order);
+            // Ignored: the law requires an erasure, whatever another case says.
+            if tried.is_err() && after.erased.is_some() {
+                break;
+            }
+            let changed = tried.map_err(|refusal| {
+                Stop::Forbidden(if order.by_node || order.case == before.id() {
+                    Refusal { details: BTreeMap::new(), ..refusal }
+                } else {
+                    other.obstructs(refusal)
+                })
+            })?;
+            self.copies.insert(order.case.clone(), changed);
+            orders.push(order);
         }
         Ok(orders)
     }
@@ -173,12 +213,10 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
         }
         let is_strangers =
             linked.iter().any(|old| Some(old.id()) == before.moved_from() && !old.shares_party_with(after));
-        let is_at_desk =
-            after.steps().last().is_some_and(|last| last.step.kind().hands_out() && !last.is_download());
         let mut plan = if is_accepted {
             before.plan_taking_originals(&linked).map_err(Stop::Forbidden)?
         } else if !was_draft && has_ended {
-            before.plan_leaving(&linked, !is_at_desk)
+            before.plan_leaving(after, &linked)
         } else if !was_draft {
             // The refusal sends the clerk to the other case, so they must be able to work on it.
             for other in linked.iter().filter(|other| self.works_on(other) && !other.is_blocked()) {
@@ -190,6 +228,12 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
         } else {
             Plan::new()
         };
+        if !was_draft {
+            plan.extend(before.plan_presence(after, &linked));
+        }
+        if !was_draft && !is_erased {
+            plan.extend(before.plan_unlisting(after, &linked));
+        }
         // A change would start the retention term again. If the erasure fails, the verdict keeps money from counting twice.
         plan.retain(|(id, _)| !is_erased || id != before.id());
         plan.retain(|(_, command)| level::allows(self.context.level, command.row().level));

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | comes with files | only those |
 //! | is a result | all that the case has |
-//! | is a refusal that has come back on a register | none, because no program has prepared it |
+//! | is a refusal that has come back on a register, or that an authority's employee has entered | none, because no program has prepared it |
 //! | is another refusal | those that its own side, the centre or the authority, has added |
 //!
 //! Later files join it. Any other one is withheld until a clerk names it. The ledger stores a list only where that leaves a file out.
@@ -27,10 +27,13 @@ pub struct Decided {
     pub documents: Vec<u32>,
 }
 
+fn is_authoritys_employee(by: &Principal, context: &Context<'_>) -> bool {
+    by.kind == "operator"
+        && context.directory.person(&by.id).is_some_and(|person| person.role == Role::Authority)
+}
+
 fn is_authoritys(by: &Principal, context: &Context<'_>) -> bool {
-    by.kind == "connector"
-        || by.kind == "operator"
-            && context.directory.person(&by.id).is_some_and(|person| person.role == Role::Authority)
+    by.kind == "connector" || is_authoritys_employee(by, context)
 }
 
 impl Case {
@@ -65,9 +68,11 @@ impl Case {
             self.documents().all(|old| old.number != one.number || old.effective_kind() != RESULT)
         };
         let is_checked_off = is_new && !is_called && !is_authoritys(&decision.stamp.by, context);
+        // An employee sends the file with the decision, and does not see what a connector has attached.
+        let takes_earlier = !is_checked_off && !is_authoritys_employee(&decision.stamp.by, context);
         let fits = |one: &Document| {
             decision.step.kind() != StepKind::ReceiveRefusal
-                || !is_checked_off
+                || takes_earlier
                     && is_authoritys(&one.added_by, context) == is_authoritys(&decision.stamp.by, context)
         };
         let brings_files = is_new && after.result_files().any(is_fresh);

@@ -52,6 +52,12 @@ fn shared_sources(kind: &DataKind, body: &Value, applicant: &Applicant) -> Optio
         .then(|| same.into_iter().map(str::to_owned).collect())
 }
 
+/// Returns the applicant with whom a request shares the most sources, with those.
+fn best_fit<'a>(case: &'a Case, kind: &DataKind, body: &Value) -> Option<(Vec<String>, &'a Applicant)> {
+    let fitting = case.applicants().filter_map(|one| Some((shared_sources(kind, body, one)?, one)));
+    fitting.max_by_key(|(sources, _)| sources.len())
+}
+
 fn source_of(fill: &str) -> Option<&str> {
     fill.split(',').next()?.trim().strip_prefix("applicant.")
 }
@@ -82,6 +88,14 @@ impl Case {
         })
     }
 
+    /// Returns the person whom the body of a request names, unless that is one of the applicants.
+    pub fn stranger_in(&self, kind: &DataKind, body: &[u8]) -> Option<Party> {
+        // Ignored: a body that is no JSON has no fields that name anybody.
+        let body = serde_json::from_slice(body).ok()?;
+        named(kind, &body)
+            .filter(|_| best_fit(self, kind, &body).is_none_or(|(sources, _)| sources.is_empty()))
+    }
+
     /// Returns the events that record the subjects of a command's requests. Anybody who is no party becomes a former member, whom
     /// only the privacy search finds.
     pub(crate) fn subjects_of(
@@ -96,14 +110,11 @@ impl Case {
         {
             let Some((_, kind)) = context.catalogue.data_kind(&exchange.kind) else { continue };
             let body = serde_json::from_slice(&sent.body.0).unwrap_or_default();
-            let fitting = self.applicants().filter_map(|one| Some((shared_sources(kind, &body, one)?, one)));
-            let party = fitting.max_by_key(|(sources, _)| sources.len()).map(|(sources, one)| {
+            let party = best_fit(self, kind, &body).map(|(sources, one)| {
                 let sent = details(one, &sources);
                 (sources, sent)
             });
-            strangers.extend(
-                named(kind, &body).filter(|_| party.as_ref().is_none_or(|(sources, _)| sources.is_empty())),
-            );
+            strangers.extend(self.stranger_in(kind, &sent.body.0));
             let uses_answers = self.route() == Route::OnTheSpot
                 || kind.fields.iter().any(|field| field.fill.contains("answers."));
             let answers = self.answers().filter(|_| uses_answers).map(|own| own.body.sha256);

@@ -200,15 +200,16 @@ impl Case {
         if works_in(holder) && !at_owner { holder } else { owner }
     }
 
-    /// Returns the office to which the applicant is directed now.
-    pub fn applicant_office(&self) -> &str {
-        match self.root.life {
+    /// Returns the office to which the applicant is directed now. It is never a closed one.
+    pub fn applicant_office<'a>(&'a self, directory: &'a crate::directory::Directory) -> &'a str {
+        let office = match self.root.life {
             Lifecycle::ResultReceived { .. }
             | Lifecycle::Refused { .. }
             | Lifecycle::ReadyForIssue { .. } => self.issuing_office(),
             _ if self.state().is_over() => self.holding_office(),
             _ => &self.root.office,
-        }
+        };
+        directory.successor(office).unwrap_or(office)
     }
 
     /// Returns the state that the applicant is told. A result is ready for them only where they collect it.

@@ -87,8 +87,11 @@ impl Markers {
 
     /// Notes whose СНИЛС a form sent, and with which step its files came.
     pub fn note_upload(&mut self, form: &Form, before: &[v1::Case], cases: &[v1::Case]) {
-        let is_sent =
-            |person: &&u32| form.controls.iter().any(|field| field.value == people::snils(**person));
+        // The privacy search looks for a number, and puts it into no record.
+        let is_search = form.action.path().starts_with("/privacy");
+        let is_sent = |person: &&u32| {
+            !is_search && form.controls.iter().any(|field| field.value == people::snils(**person))
+        };
         // A stale tab replaces a reception's applicant, and may take away the only copy of a СНИЛС.
         let is_cleared = form.action.path() == "/reception/applicant"
             && form.controls.iter().any(|field| field.name == "snils" && field.value.is_empty());

@@ -4,6 +4,7 @@ mod exports;
 mod facts;
 pub mod markers;
 pub mod money;
+mod papers;
 mod refusals;
 
 use crate::{centre::Centre, walk::Walk};
@@ -64,6 +65,7 @@ impl Walk {
         shown: Option<&Form>,
     ) -> BTreeSet<String> {
         let mut broken = BTreeSet::from_iter(self.ledger.check(before, &self.cases, shown));
+        broken.extend(papers::dangling(&self.cases));
         *centre.coverage.comparisons.entry("receipts in several cases").or_default() +=
             u32::from(self.ledger.is_reused(&self.cases));
         for case in

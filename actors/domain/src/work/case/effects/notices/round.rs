@@ -44,7 +44,7 @@ impl Case {
         let mut round = Round {
             case: self,
             place: self.term_context(context.dated())?,
-            office: context.directory.serving(self.applicant_office()),
+            office: context.directory.office(self.applicant_office(context.directory)),
             this: context.this,
             now_ms: context.now_ms,
             noticed: Noticed::default(),

@@ -1,7 +1,7 @@
 //! A change in between: before every request of every journey, an editor publishes another fee, and a colleague corrects the
 //! applicant's middle name. The check keeps its own record of both, with which the cases and the responses must agree.
 
-use crate::journeys::{Sent, record::Recorder, script::Line, stage::Stage, start};
+use crate::journeys::{Sent, player::Response, record::Recorder, script::Line, stage::Stage, start};
 use okno_client::v1;
 use okno_e2e::{desk::Desk, released::RecordedCall};
 use serde_json::{Value, json};
@@ -182,7 +182,13 @@ impl Ledger {
                 found.push(format!("the fee is {shown} instead of {due}"));
             }
         }
-        let response = recorder.response.as_ref().map(|response| response.text()).unwrap_or_default();
+        let mut response = recorder.response.as_ref().map(|response| response.text()).unwrap_or_default();
+        // These tabs of a case's page list the corrections with the earlier values.
+        if let Some(Response::Page(page)) = &recorder.response {
+            for tab in ["#tab-corrections", "#tab-history"] {
+                response = response.replacen(&page.text(tab).replace('\u{a0}', " "), "", 1);
+            }
+        }
         let words = response.split(|letter: char| !letter.is_alphabetic());
         let is_outdated = |word: &&str| {
             self.used_names.contains(*word) && !self.middle_names.values().any(|name| name == word)

@@ -3,7 +3,7 @@
 //! Numbers of receipts repeat, so two dates tell two of them apart, however they are written. A number without a date may be either.
 //! A УИН is unique, and nothing beside it counts.
 
-use crate::{case::copies::payment_key, rows::ApplicantKey};
+use crate::typed::name_key;
 use jiff::{civil::Date, tz::Offset};
 
 /// The lengths of a УИН.
@@ -32,9 +32,9 @@ const MONTHS: [&str; 12] =
 const EARLIEST_OFFSET: Offset = Offset::constant(12);
 
 #[derive(Debug, Clone)]
-pub(super) struct Receipt<'a> {
+pub struct Receipt<'a> {
     /// The text between the commas, which released versions used as the key.
-    typed: &'a str,
+    pub typed: &'a str,
     number: String,
     day: Option<Date>,
 }
@@ -98,7 +98,7 @@ fn has_digit(text: &str) -> bool {
 }
 
 /// Returns the receipts that a reference lists between commas. A date or a remark after a comma belongs to the number before it.
-pub(super) fn receipts(reference: &str) -> Vec<Receipt<'_>> {
+pub fn receipts(reference: &str) -> Vec<Receipt<'_>> {
     let mut receipts = Vec::<Receipt<'_>>::new();
     for piece in reference.split(',').map(str::trim).filter(|piece| !piece.is_empty()) {
         let rest = read(piece, true);
@@ -110,17 +110,16 @@ pub(super) fn receipts(reference: &str) -> Vec<Receipt<'_>> {
     receipts
 }
 
-impl Receipt<'_> {
-    /// Returns the index key of the number alone.
-    pub(super) fn key(&self) -> Option<ApplicantKey> {
-        payment_key(&self.number).or_else(|| payment_key(self.typed))
-    }
+/// Returns true if two references may stand for the same money, because they have a receipt in common.
+pub fn overlap(one: &str, other: &str) -> bool {
+    let theirs = receipts(other);
+    one == other || receipts(one).iter().any(|own| theirs.iter().any(|receipt| own.is_same(receipt)))
+}
 
-    /// Returns the keys under which a case may be listed for this receipt.
-    pub(super) fn lookup_keys(&self) -> Vec<ApplicantKey> {
-        let mut keys = Vec::from_iter(self.key().into_iter().chain(payment_key(self.typed)));
-        keys.dedup();
-        keys
+impl Receipt<'_> {
+    /// Returns the number alone, or the whole text if it has none.
+    pub fn number(&self) -> &str {
+        if self.number.is_empty() { self.typed } else { &self.number }
     }
 
     /// Returns the date, unless the number is a УИН.
@@ -129,13 +128,13 @@ impl Receipt<'_> {
         self.day.filter(|_| !is_uin)
     }
 
-    pub(super) fn is_same(&self, other: &Self) -> bool {
+    pub fn is_same(&self, other: &Self) -> bool {
         let days = self.telling_day().zip(other.telling_day());
-        self.key() == other.key() && days.is_none_or(|(own, theirs)| own == theirs)
+        name_key(self.number()) == name_key(other.number()) && days.is_none_or(|(own, theirs)| own == theirs)
     }
 
     /// Returns true if this receipt has no date, and was recorded before the day of the other one began.
-    pub(super) fn predates(&self, recorded_ms: i64, other: &Self) -> bool {
+    pub fn predates(&self, recorded_ms: i64, other: &Self) -> bool {
         // Ignored: every day of this century has a timestamp.
         let start = other.telling_day().and_then(|day| EARLIEST_OFFSET.to_timestamp(day.into()).ok());
         self.day.is_none() && start.is_some_and(|start| recorded_ms < start.as_millisecond())
