@@ -16,6 +16,9 @@ use crate::{
 /// The note of a move that repeats what happened to a paper in the case that accounts for it.
 const AS_IN_LINKED_CASE: &str = "По связанному делу";
 
+/// A test of whether this case's row and another's are the same paper.
+type Likeness<'a> = &'a dyn Fn(&Document, &Document) -> bool;
+
 /// Returns true if no set can contain a paper with this holder.
 const fn is_gone(holder: &Holder) -> bool {
     matches!(holder, Holder::Recipient | Holder::Lost)
@@ -51,7 +54,7 @@ impl Case {
         };
         let is_linked =
             |own: &Document, theirs: &Document| refers(self, own, other) || refers(other, theirs, self);
-        let likenesses: [&dyn Fn(&Document, &Document) -> bool; 4] = [
+        let likenesses: [Likeness<'_>; 4] = [
             &|own, theirs| own.kind == theirs.kind && own.reference == theirs.reference,
             &|own, theirs| theirs.kind == OTHER && own.reference == theirs.reference,
             &|own, theirs| is_linked(own, theirs) && own.kind == theirs.kind,
