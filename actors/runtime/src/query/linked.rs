@@ -19,7 +19,7 @@ const SAME_NUMBER_PAGES_MAX: usize = 50;
 
 impl Snapshot {
     /// Returns the wanted ones of the cases that may have this case's batch key, by their numbers. Those from below feature level 11
-    /// are found by their first applicant.
+    /// are found by their first applicant, and so is the case that continues an annulled one.
     pub fn with_batch_key(
         &self,
         case: &Case,
@@ -27,7 +27,8 @@ impl Snapshot {
     ) -> Result<Vec<Case>, StorageError> {
         let (head, mut found) = (case.head(), BTreeMap::new());
         let keys = [Some(List::Batch.key(&head.details.batch)), head.applicant_keys.first().copied()];
-        for key in keys.into_iter().flatten().filter(|_| !head.details.batch.is_empty()) {
+        for key in keys.into_iter().flatten().filter(|_| !head.details.batch.is_empty() || case.is_annulled())
+        {
             let mut after = None;
             loop {
                 let page = self.list_cases(&CaseFilter::Applicant(key), after.as_ref(), BATCH_MAX)?;
@@ -54,8 +55,10 @@ impl Cases for Snapshot {
     fn linked(&self, case: &Case) -> Result<Vec<Case>, StorageError> {
         let mut linked =
             self.with_batch_key(case, |one| case.shares_batch_with(one) || one.refers_to(case))?;
-        if let Some(old) = case.moved_from().filter(|old| linked.iter().all(|one| one.id() != *old)) {
-            linked.extend(Some(self.case(old)?).filter(|old| old.head().opened.is_some()));
+        for id in case.moved_from().into_iter().chain(case.referred_cases()) {
+            if linked.iter().all(|one| one.id() != id) {
+                linked.extend(Some(self.case(id)?).filter(|one| one.head().opened.is_some()));
+            }
         }
         Ok(linked)
     }

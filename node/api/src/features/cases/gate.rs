@@ -49,7 +49,7 @@ impl Cases for Backend {
     }
 
     fn linked(&self, case: &Case) -> Result<Vec<Case>> {
-        if case.head().details.batch.is_empty() && case.moved_from().is_none() {
+        if !case.has_linked_cases() {
             return Ok(Vec::new());
         }
         self.blocking_read(|| self.query.snapshot()?.linked(case))

@@ -53,9 +53,13 @@ pub async fn documents(reception: &Reception, chosen: &v1::Service) -> PageResul
     expect_unblocked(reception, &old)?;
     let (listed, _) = service::with_form(&reception.signed, &old.service, Some(old.edition)).await?;
     let mut scans = BTreeMap::new();
-    for (n, document) in
-        old.documents.iter().filter(|one| ![APPLICATION, RESULT].contains(&one.kind.as_str())).enumerate()
-    {
+    // A paper that nobody gets back would become an original to return, if the new service does not list its kind.
+    let is_copied = |kind: &str| {
+        ![APPLICATION, RESULT].contains(&kind)
+            && (!okno_application::documents::KEPT.contains(&kind)
+                || chosen.documents.iter().any(|one| one.code == kind))
+    };
+    for (n, document) in old.documents.iter().filter(|one| is_copied(&one.kind)).enumerate() {
         let own = format!("doc.{}.", document.kind);
         let is_listed =
             chosen.documents.iter().any(|kind| kind.code == document.kind) && fields.within(&own).is_empty();

@@ -4,12 +4,12 @@
 
 use super::{
     Command as Ledger,
-    custody::{Cause, Holder, Item},
+    custody::{Holder, Item},
     moves::conflict,
     plans::Plan,
 };
 use crate::{
-    case::{Case, Command, Document, check::OTHER},
+    case::{Case, Command, Document, Lifecycle, State, check::OTHER},
     entity::Refusal,
 };
 
@@ -24,10 +24,23 @@ const fn is_gone(holder: &Holder) -> bool {
     matches!(holder, Holder::Recipient | Holder::Lost)
 }
 
+/// Returns true if the case with this holder accounts for a paper that the centre or the authority has.
+const fn is_held(holder: &Holder) -> bool {
+    matches!(holder, Holder::Centre | Holder::Authority | Holder::Kept)
+}
+
 impl Case {
-    /// Returns true if the other case accounts for one of this case's originals. That outlasts a correction which ends their batch.
+    /// Returns the ids of the cases that have ever accounted for one of this case's originals.
+    pub fn referred_cases(&self) -> impl Iterator<Item = &str> {
+        self.ledger().moves.iter().filter_map(|one| match &one.to {
+            Holder::Case(id) => Some(id.as_str()),
+            _ => None,
+        })
+    }
+
+    /// Returns true if the other case has accounted for one of this case's originals. That outlasts a correction which ends their batch.
     pub fn refers_to(&self, other: &Self) -> bool {
-        self.papers().any(|(_, holder)| matches!(holder, Holder::Case(id) if id == other.id()))
+        self.referred_cases().any(|id| id == other.id())
     }
 
     /// Plans the move of a paper, unless it has that holder.
@@ -46,19 +59,52 @@ impl Case {
         self.twins_in(other).into_iter().find(|(own, _)| *own == item).map(|(_, twin)| twin)
     }
 
-    /// Pairs this case's originals with the rows that list the same papers in another. Once a row refers to the other case, it stays
-    /// paired although its kind or its number is corrected in only one of them.
+    /// Pairs this case's originals with the rows that list the same papers in another. Once a row has referred to the other case, it
+    /// stays paired although its kind or its number is corrected in only one of them.
     pub(super) fn twins_in(&self, other: &Self) -> Vec<(Item, Item)> {
-        let refers = |case: &Self, row: &Document, to: &Self| {
-            case.holder(Item::Document(row.number)) == Some(Holder::Case(to.id.to_string()))
+        let has_referred = |case: &Self, row: &Document, to: &Self| {
+            let mut moves =
+                case.ledger().moves.iter().filter(|one| one.items.contains(&Item::Document(row.number)));
+            moves.any(|one| matches!(&one.to, Holder::Case(id) if id == to.id()))
         };
-        let is_linked =
-            |own: &Document, theirs: &Document| refers(self, own, other) || refers(other, theirs, self);
-        let likenesses: [Likeness<'_>; 4] = [
-            &|own, theirs| own.kind == theirs.kind && own.reference == theirs.reference,
-            &|own, theirs| theirs.kind == OTHER && own.reference == theirs.reference,
-            &|own, theirs| is_linked(own, theirs) && own.kind == theirs.kind,
+        let is_linked = |own: &Document, theirs: &Document| {
+            has_referred(self, own, other) || has_referred(other, theirs, self)
+        };
+        let is_move = other.moved_from() == Some(self.id()) || self.moved_from() == Some(other.id());
+        let is_from_reception = |case: &Self, row: &Document| {
+            case.root.due.as_ref().is_none_or(|due| row.added_ms <= due.accepted_ms)
+        };
+        // Papers without numbers are the same only if a reception has copied the row.
+        let has_same_number = |own: &Document, theirs: &Document| {
+            let is_copied = is_move || is_from_reception(self, own) && is_from_reception(other, theirs);
+            own.reference == theirs.reference && (is_copied || !own.reference.is_empty())
+        };
+        // The note is the name of a paper whose kind is `OTHER`.
+        let has_same_name = |own: &Document, theirs: &Document| {
+            own.kind == theirs.kind && (own.kind != OTHER || own.note == theirs.note)
+        };
+        let likenesses: [Likeness<'_>; 7] = [
+            &|own, theirs| {
+                has_same_name(own, theirs) && is_linked(own, theirs) && own.reference == theirs.reference
+            },
+            &|own, theirs| has_same_name(own, theirs) && has_same_number(own, theirs),
+            // A move turns a kind that the new service does not list into `OTHER`, and never the other way round.
+            &|own, theirs| {
+                let (old, new) =
+                    if self.moved_from() == Some(other.id()) { (theirs, own) } else { (own, theirs) };
+                is_move && old.kind != OTHER && new.kind == OTHER && old.reference == new.reference
+            },
+            &|own, theirs| {
+                let is_renamed = is_move
+                    && own.kind == theirs.kind
+                    && (own.note.starts_with(&theirs.note) || theirs.note.starts_with(&own.note));
+                [own, theirs].iter().any(|one| one.kind == OTHER)
+                    && own.reference == theirs.reference
+                    && (is_renamed || !own.reference.is_empty())
+            },
+            &|own, theirs| is_linked(own, theirs) && has_same_name(own, theirs),
             &|own, theirs| is_linked(own, theirs) && own.reference == theirs.reference,
+            &|own, theirs| is_linked(own, theirs) && own.kind == theirs.kind,
         ];
         let [mut unpaired, mut left] =
             [self, other].map(|case| Vec::from_iter(case.documents().filter(|one| one.is_returnable())));
@@ -97,9 +143,12 @@ impl Case {
         plan
     }
 
-    /// Plans that one of the `open` cases accounts for an original that this one gives up. A case that has yet to send it goes first.
-    /// If the paper lies with none of them, it stays in this case, unless that `forgets` it.
-    pub(super) fn plan_heir(&self, item: Item, open: &[&Self], forgets: bool) -> Plan {
+    /// Plans that one of the `open` cases accounts for an original that this one gives up in `after`. A case that has yet to send it
+    /// goes first. If the paper lies with none of them, it stays here, unless this case forgets it or goes back to the authority.
+    pub(super) fn plan_heir(&self, after: &Self, item: Item, open: &[&Self]) -> Plan {
+        let forgets = after.holder(item).is_none();
+        let is_unclaimed = matches!(after.root.life, Lifecycle::Archived { after: State::Unclaimed })
+            || after.state() == State::Unclaimed;
         let (mut plan, this) = (Plan::new(), Holder::Case(self.id.to_string()));
         let Some(holder) = self.holder(item) else { return plan };
         let mut rows =
@@ -113,7 +162,9 @@ impl Case {
             return plan;
         }
         let heir = rows.iter().find(|(other, _)| self.lies_with(&holder, other));
-        let Some((heir, twin)) = heir.or_else(|| referring.clone().next().filter(|_| forgets)) else {
+        let Some((heir, twin)) = heir.or_else(|| {
+            referring.clone().next().filter(|_| forgets || is_unclaimed && holder == Holder::Centre)
+        }) else {
             // The cases of a batch that were accepted one by one each list the paper as their own.
             plan.extend(
                 rows.first().filter(|_| !forgets).and_then(|(other, twin)| other.place(*twin, this.clone())),
@@ -136,21 +187,29 @@ impl Case {
             && after.holder(item) == Some(Holder::Recipient)
     }
 
-    /// Returns true if this case's reference to another's original has become the paper itself in `after`.
-    fn calls_in(&self, after: &Self, item: Item) -> bool {
-        matches!(self.holder(item), Some(Holder::Case(_))) && after.holder(item) == Some(Holder::Centre)
+    /// Returns the new holder of a paper, if the other cases that list it must learn that. They need not while it only travels with
+    /// this case, or while a plan passes it here, which is when the caller has not `stated` the change.
+    fn news_of(&self, after: &Self, item: Item, is_stated: bool) -> Option<Holder> {
+        let (was, is) = self.holder(item).zip(after.holder(item)).filter(|(was, is)| was != is)?;
+        let is_news = is_gone(&was) || is_gone(&is) || is_stated && matches!(was, Holder::Case(_));
+        (is_news && item != Item::Result && !matches!(is, Holder::Case(_) | Holder::Unknown)).then_some(is)
     }
 
     /// Returns true if the change to `after` may concern an original that cases share.
     pub(super) fn moves_shared_original(&self, after: &Self) -> bool {
-        let has_move = self.ledger().moves.len() < after.ledger().moves.len();
-        let is_in_batch = !self.root.details.batch.is_empty();
-        (has_move || is_in_batch)
-            && self.papers().any(|(item, holder)| {
-                let changes_presence = after.holder(item).is_none_or(|new| is_gone(&new) != is_gone(&holder));
-                has_move && (self.returns_late(after, item) || self.calls_in(after, item))
-                    || is_in_batch && item != Item::Result && changes_presence
+        let is_reopened = !self.is_open() && after.is_open();
+        self.has_linked_cases()
+            && self.papers().filter(|(item, _)| *item != Item::Result).any(|(item, _)| {
+                is_reopened || after.holder(item).is_none() || self.news_of(after, item, true).is_some()
             })
+    }
+
+    /// Returns false if no other case can share anything with this one.
+    pub fn has_linked_cases(&self) -> bool {
+        !self.root.details.batch.is_empty()
+            || self.is_annulled()
+            || self.moved_from().is_some()
+            || self.referred_cases().next().is_some()
     }
 
     /// Plans heirs for the originals that this case shares, and no longer lists in `after`.
@@ -158,40 +217,49 @@ impl Case {
         let referring =
             Vec::from_iter(linked.iter().filter(|other| other.is_open() && other.refers_to(self)));
         let unlisted = self.papers().filter(|(item, _)| after.holder(*item).is_none());
-        unlisted.flat_map(|(item, _)| self.plan_heir(item, &referring, true)).collect()
+        unlisted.flat_map(|(item, _)| self.plan_heir(after, item, &referring)).collect()
     }
 
     /// Plans that the other cases agree with what `after` says about a shared original, whichever of them has accounted for it.
     ///
-    /// | Here, the paper | Elsewhere |
-    /// |---|---|
-    /// | goes back or is lost | It is gone from the case that had it, and from those that have yet to send it. |
-    /// | comes back, or a clerk records its arrival | The open cases that had it or missed it refer to this one. |
-    pub(super) fn plan_presence(&self, after: &Self, linked: &[Self]) -> Plan {
+    /// If the paper has gone back or is lost, their rows say so too. Otherwise they refer to this case. An ended case changes only if
+    /// it had the paper, because a change starts its retention term again.
+    pub(super) fn plan_agreement(&self, after: &Self, linked: &[Self], is_stated: bool) -> Plan {
         let mut plan = Plan::new();
         for other in linked {
             for (own, twin) in self.twins_in(other) {
-                let (Some(was), Some(is), Some(theirs)) =
-                    (self.holder(own), after.holder(own), other.holder(twin))
-                else {
-                    continue;
-                };
-                let [is_referring, is_theirs_referring] =
-                    [&was, &theirs].map(|one| matches!(one, Holder::Case(_)));
-                let has_paper = matches!(theirs, Holder::Centre | Holder::Authority);
-                let has_left = !is_gone(&was) && is_gone(&is);
-                let has_arrived = is_gone(&was) && matches!(is, Holder::Centre | Holder::Authority)
-                    || self.calls_in(after, own)
-                        && after.last_move(own).is_some_and(|last| last.cause == Cause::Clerk);
-                if !self.has_referred(own) && !other.has_referred(twin) {
-                    continue;
-                }
-                if has_left && (is_theirs_referring && other.awaits_transfer() || is_referring && has_paper) {
-                    plan.extend(other.place(twin, is));
-                } else if has_arrived && other.is_open() && (is_gone(&theirs) || has_paper) {
-                    plan.extend(other.place(twin, Holder::Case(self.id.to_string())));
+                let Some(holder) = self.news_of(after, own, is_stated) else { continue };
+                let has_paper = other.holder(twin).as_ref().is_some_and(is_held);
+                if (self.has_referred(own) || other.has_referred(twin)) && (has_paper || other.is_open()) {
+                    let there = if is_gone(&holder) { holder } else { Holder::Case(self.id.to_string()) };
+                    plan.extend(other.place(twin, there));
                 }
             }
+        }
+        plan
+    }
+
+    /// Plans that a case which opens again learns what has happened to its shared originals since its end.
+    pub(super) fn plan_reopening(&self, after: &Self, linked: &[Self]) -> Plan {
+        let mut plan = Plan::new();
+        // A paper that the reopening itself moves is this case's own news.
+        let unmoved = self.papers().filter(|(item, holder)| after.holder(*item).as_ref() == Some(holder));
+        for (item, holder) in
+            unmoved.filter(|(_, holder)| is_gone(holder) || matches!(holder, Holder::Case(_)))
+        {
+            let rows = Vec::from_iter(linked.iter().filter_map(|other| {
+                let twin = self
+                    .twin_of(item, other)
+                    .filter(|twin| self.has_referred(item) || other.has_referred(*twin))?;
+                Some((other, other.holder(twin)?))
+            }));
+            let keeper = rows.iter().find(|(_, theirs)| is_held(theirs));
+            let place = match keeper {
+                Some((other, _)) => Some(Holder::Case(other.id.to_string())),
+                None if is_gone(&holder) => None,
+                None => rows.into_iter().map(|(_, theirs)| theirs).find(is_gone),
+            };
+            plan.extend(place.and_then(|to| self.place(item, to)));
         }
         plan
     }
@@ -213,19 +281,6 @@ impl Case {
                 "Case {number} needs one of these originals: record its arrival there, and it passes to that case"
             ),
         )
-    }
-
-    /// Plans that the ended cases give up the originals whose arrival this case records.
-    pub(super) fn plan_calling_in(&self, after: &Self, linked: &[Self]) -> Plan {
-        let mut plan = Plan::new();
-        for other in linked.iter().filter(|other| !other.is_open()) {
-            for (own, twin) in self.twins_in(other) {
-                if self.calls_in(after, own) && other.holder(twin) == Some(Holder::Centre) {
-                    plan.extend(other.place(twin, Holder::Case(self.id.to_string())));
-                }
-            }
-        }
-        plan
     }
 
     /// Plans that a draft which is accepted takes the originals of the annulled case that it continues.

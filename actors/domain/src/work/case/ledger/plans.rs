@@ -188,7 +188,7 @@ impl Case {
         let is_at_desk = !is_erased
             && after.steps().last().is_some_and(|last| last.step.kind().hands_out() && !last.is_download());
         let passed = self.papers().filter(|_| !is_at_desk);
-        let mut plan = Plan::from_iter(passed.flat_map(|(item, _)| self.plan_heir(item, &open, is_erased)));
+        let mut plan = Plan::from_iter(passed.flat_map(|(item, _)| self.plan_heir(after, item, &open)));
         // A correction may have reached only one of the two cases.
         let members = next.members();
         let is_in_next = |owner: &Party| members.iter().any(|one| !one.is_former() && one.is_surely(owner));

@@ -17,7 +17,7 @@ pub trait Cases {
 
     /// Returns the case, which is empty if it does not exist.
     fn case(&self, id: &str) -> Result<Case, Self::Error>;
-    /// Returns the other cases of the batch, those that refer to this one's originals, and the case that it continues.
+    /// Returns the other cases of the batch, those that share an original with this one, and the case that it continues.
     fn linked(&self, case: &Case) -> Result<Vec<Case>, Self::Error>;
     fn claimants(&self, case: &Case) -> Result<Claimants, Self::Error>;
 }
@@ -105,13 +105,14 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
     /// rest.
     pub fn complete(&mut self, plan: Plan) -> Result<Vec<Order>, Stop<C::Error>> {
         let mut orders = Vec::new();
-        for (id, command) in plan {
+        let count = plan.len();
+        for (n, (id, command)) in (1..).zip(plan) {
             let own = Order { case: id, command, by_node: false };
             let before = self.copy(&own.case)?;
             let mut after = self
                 .tried(&before, &own)
                 .map_err(|refusal| Stop::Refused { case: Box::new(before.clone()), refusal })?;
-            let follow_ups = self.follow_ups(&before, &after)?;
+            let follow_ups = self.follow_ups(&before, &after, n == count)?;
             if !follow_ups.is_empty() {
                 orders.extend(follow_ups);
                 after = self.tried(&self.copy(&own.case)?, &own).map_err(Stop::Forbidden)?;
@@ -152,15 +153,20 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
         }
         let mut orders = Vec::new();
         for (before, ended) in changes {
-            orders.extend(self.follow_ups(&before, &ended)?);
+            orders.extend(self.follow_ups(&before, &ended, false)?);
         }
         Ok(orders)
     }
 
     /// Tries what the change from `before` to `after` requires first on the other cases, and returns that.
-    fn follow_ups(&mut self, before: &Case, after: &Case) -> Result<Vec<Order>, Stop<C::Error>> {
+    fn follow_ups(
+        &mut self,
+        before: &Case,
+        after: &Case,
+        is_stated: bool,
+    ) -> Result<Vec<Order>, Stop<C::Error>> {
         let mut orders = Vec::new();
-        for (id, command) in self.implied(before, after)? {
+        for (id, command) in self.implied(before, after, is_stated)? {
             let other = self.copy(&id)?;
             let order = Order { by_node: !self.works_on(&other) || other.is_blocked(), case: id, command };
             let tried = self.tried(&other, &order);
@@ -186,8 +192,8 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
         self.copies.get(id).cloned().map_or_else(|| self.cases.case(id).map_err(Stop::Unread), Ok)
     }
 
-    /// Returns what the change from `before` to `after` requires first.
-    fn implied(&self, before: &Case, after: &Case) -> Result<Plan, Stop<C::Error>> {
+    /// Returns what the change from `before` to `after` requires first. `is_stated` is false for a plan's earlier commands.
+    fn implied(&self, before: &Case, after: &Case, is_stated: bool) -> Result<Plan, Stop<C::Error>> {
         // An outside system learns nothing about other cases. Its report is disputed instead.
         if self.is_staff() && before.payments() != after.payments() {
             let others = self.current(self.cases.claimants(after).map_err(Stop::Unread)?.cases);
@@ -222,14 +228,18 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
             for other in linked.iter().filter(|other| self.works_on(other) && !other.is_blocked()) {
                 before.expect_unneeded(after, other).map_err(Stop::Forbidden)?;
             }
-            before.plan_calling_in(after, &linked)
+            if !before.is_open() && after.is_open() {
+                before.plan_reopening(after, &linked)
+            } else {
+                Plan::new()
+            }
         } else if has_ended || is_strangers {
             before.plan_giving_back(&linked)
         } else {
             Plan::new()
         };
         if !was_draft {
-            plan.extend(before.plan_presence(after, &linked));
+            plan.extend(before.plan_agreement(after, &linked, is_stated));
         }
         if !was_draft && !is_erased {
             plan.extend(before.plan_unlisting(after, &linked));

@@ -23,7 +23,7 @@ fn leads_to_paper(id: &str, cases: &[v1::Case], hops: usize) -> bool {
 
 /// Returns a failure if a case that has yet to leave counts on an original that no case has.
 pub fn dangling(cases: &[v1::Case]) -> Option<String> {
-    let unsent = cases.iter().filter(|case| case.state() == CaseState::Accepted && case.returned.is_none());
+    let unsent = cases.iter().filter(|case| case.state() == CaseState::Accepted);
     let mut references = unsent.flat_map(originals).filter(|paper| paper.holder() == PaperHolder::Case);
     references
         .any(|paper| !leads_to_paper(&paper.held_by, cases, cases.len()))
