@@ -164,7 +164,9 @@ impl Case {
         self.state().is_over()
             && match self.holder(item) {
                 Some(Holder::Centre) => {
-                    item != Item::Result || self.state() == State::Unclaimed && self.last_move(item).is_some()
+                    item != Item::Result
+                        || self.state() == State::Unclaimed
+                            && self.last_move(item).is_some_and(|last| last.cause == Cause::Clerk)
                 }
                 Some(Holder::Authority) => {
                     self.is_withdrawn() || !is_uncollected() || self.note(Topic::Recall).is_some()

@@ -189,18 +189,39 @@ impl Case {
             && after.steps().last().is_some_and(|last| last.step.kind().hands_out() && !last.is_download());
         let passed = self.papers().filter(|_| !is_at_desk);
         let mut plan = Plan::from_iter(passed.flat_map(|(item, _)| self.plan_heir(after, item, &open)));
-        // A correction may have reached only one of the two cases.
-        let members = next.members();
-        let is_in_next = |owner: &Party| members.iter().any(|one| !one.is_former() && one.is_surely(owner));
-        if next.choice().is_none()
-            && self.restrictions().last_withdrawal_ms().is_none()
-            && let Some(common) = self.choices().into_iter().find(|choice| choice.to.party == 0)
-            && (twin.is_some()
-                || self.shares_batch_with(next) && self.owners_of(common).iter().all(is_in_next))
+        if self.restrictions().last_withdrawal_ms().is_none()
+            && (twin.is_some() || self.shares_batch_with(next))
         {
-            plan.push(next.order(Command::ChooseNotices(Box::new(Addresses::clone(&common.to)))));
+            plan.extend(self.plan_notices(next));
         }
         plan
+    }
+
+    /// Plans that another case takes over this one's choices of notices, unless it has others of its own.
+    fn plan_notices(&self, next: &Self) -> Plan {
+        // A correction may have reached only one of the two cases, and their parties may have other ids.
+        let members = next.members();
+        let in_next = |own: &Party| {
+            members.iter().find(|one| {
+                !one.is_former() && one.representative == own.representative && one.is_surely(own)
+            })
+        };
+        let mut passed = Vec::new();
+        for choice in self
+            .choices()
+            .into_iter()
+            .filter(|one| self.owners_of(one).iter().all(|own| in_next(own).is_some()))
+        {
+            let named = self.parties().into_iter().find(|party| party.id == choice.to.party);
+            let party = named.map_or(Some(0), |own| in_next(&own).map(|one| one.id));
+            passed.extend(party.map(|party| Addresses { party, ..choice.to.clone() }));
+        }
+        let known = Vec::from_iter(next.choices().into_iter().map(|choice| &choice.to));
+        if !known.iter().all(|own| passed.contains(own)) {
+            return Plan::new();
+        }
+        passed.retain(|one| !known.contains(&one));
+        passed.into_iter().map(|to| next.order(Command::ChooseNotices(Box::new(to)))).collect()
     }
 
     /// Returns the other cases of the batch that a correction of this one's parties also concerns.

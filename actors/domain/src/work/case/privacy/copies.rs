@@ -222,14 +222,18 @@ impl Case {
             (1..).zip(texts).for_each(|(n, text): (u32, _)| {
                 all.text(format!("papers.{n}"), "Запись о документах", text, SoleApplicant)
             });
-            for former in ledger
-                .money
-                .payments
-                .iter()
-                .filter(|one| fee.iter().all(|fee| !fee.reference.contains(&one.reference)))
+            // A claim outlasts its payment while an application for a refund names it.
+            let stored = ledger.money.payments.iter().map(|one| &one.reference);
+            let references =
+                BTreeSet::from_iter(stored.chain(ledger.claims.iter().map(|one| &one.reference)));
+            for reference in
+                references.into_iter().filter(|one| fee.iter().all(|fee| !fee.reference.contains(*one)))
             {
-                former
-                    .reference
+                let former = &crate::case::ledger::money::Payment {
+                    reference: reference.clone(),
+                    ..Default::default()
+                };
+                reference
                     .split(", ")
                     .for_each(|one| all.text("fee.former", "Прежний платёж", one, self.audience_of(former)));
             }

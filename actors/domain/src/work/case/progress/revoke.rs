@@ -96,6 +96,13 @@ impl Case {
                 "An annulment cannot be revoked: enter the case again",
             );
         }
+        // Only an offline office's step can follow the archive.
+        if last.from == State::Archived && last.step.kind() != StepKind::HandOut {
+            return barred(
+                "Этот шаг сделан без связи, когда дело уже было в архиве. Отменить его нельзя",
+                "This step was taken offline after the case had been archived, and cannot be revoked",
+            );
+        }
         if !self.is_remote_hand_out(last) {
             self.expect_paper_stayed(last)?;
         }

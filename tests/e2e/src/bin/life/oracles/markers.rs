@@ -62,9 +62,10 @@ pub fn parties(case: &v1::Case) -> BTreeSet<u32> {
 pub fn mixed_up(case: &v1::Case) -> Vec<String> {
     let mut broken = Vec::new();
     for (applicant, party) in case.applicants.iter().zip(&case.parties) {
-        let others = &parties(case) - &people_in(&format!("{applicant:?}"));
-        if !people_in(&party.received_by).is_disjoint(&others) && !party.received_by.contains("доверенн")
-        {
+        let (own, collectors) = (people_in(&format!("{applicant:?}")), people_in(&party.received_by));
+        // A service on the spot names everybody who is present for each copy.
+        let is_for_others = collectors.is_disjoint(&own) && !collectors.is_disjoint(&parties(case));
+        if is_for_others && !party.received_by.contains("доверенн") {
             broken.push("a party's copy is given to another party".into());
         }
         if let (Some(v1::applicant::Kind::Person(person)), Some(own)) =
