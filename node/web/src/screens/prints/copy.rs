@@ -55,7 +55,11 @@ async fn originals(signed: &SignedIn, case: &v1::Case) -> PageResult<(Vec<(Strin
         found.push((format!("document:{}", document.number), label));
         all_files.extend_from_slice(&scan.files);
     }
-    for one in exchanges.exchanges.iter().rev().filter(|one| one.received.is_some() && !one.forgotten) {
+    // A channel may only acknowledge a request, with an empty answer.
+    let has_text = |body: Option<&v1::BodyReference>| body.is_some_and(|body| body.bytes > 0);
+    for one in
+        exchanges.exchanges.iter().rev().filter(|one| has_text(one.received.as_ref()) && !one.forgotten)
+    {
         let outbound = case.interagency_requests.iter().find(|outbound| outbound.number == one.number);
         let subject = outbound.map_or("", |outbound| &outbound.subject);
         found.push((
@@ -63,7 +67,7 @@ async fn originals(signed: &SignedIn, case: &v1::Case) -> PageResult<(Vec<(Strin
             format!("{}: {subject}", l.t("Ответ на запрос", "Answer")),
         ));
     }
-    for one in exchanges.letters.iter().rev().filter(|one| !one.forgotten) {
+    for one in exchanges.letters.iter().rev().filter(|one| has_text(one.body.as_ref()) && !one.forgotten) {
         let label = format!("{}: {}", l.t("Сообщение ведомства", "Letter"), one.subject);
         found.push((format!("letter:{}", one.number), label));
     }
