@@ -161,7 +161,11 @@ where
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         if let Some(response) = not_grpc(request.headers()) {
-            return std::future::ready(Ok(response)).boxed();
+            return async move {
+                discard(request.into_body()).await;
+                Ok(response)
+            }
+            .boxed();
         }
         if let Some(sessions) = &self.state.sessions
             && let Some(server) = web_connection(&request)
@@ -202,6 +206,15 @@ fn not_grpc(headers: &HeaderMap) -> Option<Response<Body>> {
     *response.status_mut() = StatusCode::UNSUPPORTED_MEDIA_TYPE;
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));
     Some(response)
+}
+
+/// Reads the start of a refused request's body. A response before its end resets the stream, and curl then shows only that.
+async fn discard(body: Body) {
+    use http_body_util::{BodyExt as _, Limited};
+    const READ_BYTES: usize = 64 * 1024;
+    // Ignored: the refusal is sent whatever becomes of the body.
+    let _ = tokio::time::timeout(std::time::Duration::from_secs(5), Limited::new(body, READ_BYTES).collect())
+        .await;
 }
 
 /// Returns the connection if the caller is a web server, which may call on behalf of a session.

@@ -213,9 +213,14 @@ pub async fn hand_over(
         taken_by: typed::line(&message.taken_by),
     };
     // The register itself answers every other call, also the retry of one that has succeeded.
-    if call.find_transfer(&id)?.is_some_and(|found| found.state() == State::Open) {
-        let transfer = call.readable_transfer(&id)?;
-        call.expect_sender_informed(&transfer)?;
+    let open = call.find_transfer(&id)?.filter(|found| found.state() == State::Open);
+    if open.as_ref().is_some_and(|found| found.destination().is_some()) {
+        call.expect_sender_informed(&call.readable_transfer(&id)?)?;
+    }
+    // Ignored: the register refuses a caller who may not read it.
+    if let Some(transfer) =
+        open.filter(|own| call.transfer_scope().is_ok_and(|scope| scope.covers(own.office())))
+    {
         if sheet::is_outdated(&call, &transfer, &sheet::cases(&call, &transfer)?) {
             return Err(Failure::Refused(refuse(TRANSFER_NOT_PRINTED)));
         }

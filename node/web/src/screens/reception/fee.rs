@@ -160,6 +160,18 @@ pub fn payments_of(case: &v1::Case) -> Vec<v1::CasePayment> {
     }
 }
 
+/// The form's field with the payment that the reception's cases had when the form was rendered.
+const STORED: &str = "fee_stored";
+
+/// Drops a posted form's empty payment if another tab has stored one since, which that form would remove unseen.
+pub fn keep_unseen(draft: &Fields, posted: &mut Fields) {
+    let has_seen_none = posted.iter().any(|field| field == (STORED, ""));
+    let is_unseen =
+        has_seen_none && posted.get("fee_reference").is_empty() && !Note::of(draft).payment().is_empty();
+    let is_payment = |name: &str| ["fee_reference", "fee_paid", "fee_checked"].contains(&name);
+    posted.retain(|name, _| name != STORED && !(is_unseen && is_payment(name)));
+}
+
 /// Returns true if two references differ at most in the separators that a node may have removed. This tells whether a clerk
 /// has changed the text. [`okno_application::receipts::overlap`] tells whether it is the same money.
 pub fn is_same(one: &str, other: &str) -> bool {
@@ -370,6 +382,7 @@ pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Html
                 0 if fee.assessed_above.is_some() => (l.t("зависит от стоимости", "it depends on the value")),
                 full => (roubles(full * batch::count(draft, service))),
             } }
+            input type="hidden" name=(STORED) value=(Note::of(draft).payment());
             (counted(l, &payment))
             @if fee.assessed_above.is_some() {
                 details open[fee.kopecks == 0 || draft.has("fee_assessed")] {

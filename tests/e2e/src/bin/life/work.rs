@@ -221,7 +221,8 @@ async fn measure(centre: &mut Centre, units: u32, small: &Counts, earlier: Count
         }
     }
     let reads = centre.meter.replace(others).unwrap_or_default();
-    let mut forms = Vec::from_iter(found.forms);
+    // The page after the start of a visit depends on which ticket happens to be called, so only its journey measures that form.
+    let mut forms = Vec::from_iter(found.forms.into_iter().filter(|(route, _)| route != "POST /desk/begin"));
     forms.sort_by_key(|(route, _)| DESTRUCTIVE.iter().position(|word| route.contains(word)));
     for step in forms.iter().flat_map(|(_, steps)| steps) {
         all.take(centre, step).await;
