@@ -61,12 +61,13 @@ async fn oknoctl_finds_a_case_behind_an_empty_page() {
 }
 
 #[tokio::test]
-async fn a_json_post_gets_415_and_advice() {
+async fn a_json_post_gets_415_and_advice_even_if_its_body_is_late() {
+    use std::{io::Write, process::Stdio};
     let cluster = Cluster::start_empty(1).await;
     let tls = desk::tls(&cluster.file, cluster.identity(PORTAL.0, PORTAL.1));
-    let output = bare(Path::new("curl"))
+    let mut curl = bare(Path::new("curl"))
         .args(["--silent", "--show-error", "--noproxy", "*", "--http2", "--write-out", "%{http_code}"])
-        .args(["--header", "content-type: application/json", "--data", "{}"])
+        .args(["--header", "content-type: application/json", "--request", "POST", "--upload-file", "-"])
         .arg("--cacert")
         .arg(&tls.ca)
         .arg("--cert")
@@ -74,8 +75,15 @@ async fn a_json_post_gets_415_and_advice() {
         .arg("--key")
         .arg(&tls.key)
         .arg(format!("https://{}/okno.v1.CaseService/GetCase", cluster.entry(1).clients))
-        .output()
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
         .unwrap();
+    // The pause is the fault: a node that answers before the body's end resets the stream.
+    tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    curl.stdin.take().unwrap().write_all(b"{}").unwrap();
+    let output = curl.wait_with_output().unwrap();
     let printed = String::from_utf8_lossy(&output.stdout);
     assert!(printed.contains("use a gRPC client") && printed.ends_with("\n415"), "{output:?}");
 }

@@ -77,6 +77,27 @@ async fn data_is_intact_and_usable(name: &str, level: u32) {
 }
 
 #[tokio::test]
+async fn the_privacy_search_warns_of_its_gap_until_the_level_is_raised() {
+    let release = Release::open("393d636");
+    if !release.at_its_time().await {
+        return;
+    }
+    let mut cluster = release.unpacked();
+    cluster.start_all();
+    cluster.wait_ready().await;
+    let warns = async || {
+        let found = okno_e2e::members::oknoctl(&cluster, &["privacy", "find", "Образцова"]).await;
+        assert_eq!(found.code, 0, "{}", found.error);
+        let caveat = found.answer["caveat"].as_str().unwrap_or_default();
+        assert!(found.error.ends_with(caveat), "{}", found.error);
+        !found.error.is_empty()
+    };
+    assert!(warns().await);
+    cluster.admin().call(proto::RaiseLevelRequest::default()).await.expect("the only member knows the level");
+    assert!(!warns().await);
+}
+
+#[tokio::test]
 async fn a_portal_of_8841e53_keeps_its_rights_under_an_alarm_until_it_is_narrowed() {
     let release = Release::open("8841e53");
     if !release.at_its_time().await {

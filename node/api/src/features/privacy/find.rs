@@ -4,9 +4,11 @@ use super::{Also, records::record_proto};
 use crate::{
     call::NodeRead,
     failure::{Failure, Result},
+    features::cases::convert::pick,
 };
 use okno_domain::{
     catalogue::Catalogue,
+    level,
     privacy::LINE_MAX,
     typed::{self, name_key},
     validators::expect_len,
@@ -31,11 +33,21 @@ pub(super) async fn find(
     let (meta, world) = (call.read_meta(), call.query.world());
     let found = call.personal(|data| data.find(&text))?;
     let records = found.records.iter().map(|one| match_proto(one, &world.catalogue)).collect();
+    let caveat = if level::allows(call.platform.level(), level::DELIVERIES) {
+        ""
+    } else {
+        pick(
+            call.context.language,
+            "Пока обновление программы не завершено, поиск может пропустить человека, который назван только в межведомственном запросе.",
+            "Until the upgrade is complete, the search may miss somebody whom only an interagency request names.",
+        )
+    };
     Ok(v1::FindPersonRecordsResponse {
         meta,
         records,
         copies: super::records::copies_proto(&found.copies, call.context.language),
         partial: found.partial,
+        caveat: caveat.to_owned(),
     })
 }
 

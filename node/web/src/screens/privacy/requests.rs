@@ -114,10 +114,7 @@ pub(super) async fn find(signed: SignedIn, form: Posted) -> PageResult<Html> {
             h2 { (l.t("Записи этого человека", "This person's records")) }
             (super::record::copies(l.t("Кроме того, найдены:", "Also found:"), &found.copies))
             @if found.partial { (note(l, false, l.t("Список неполный: ищите по СНИЛС или номеру документа.", "The list is incomplete: search by СНИЛС or a document's number."))) }
-            @if !signed.has_level(crate::visit::DELIVERIES_LEVEL) { p.note { (l.t(
-                "Пока обновление программы не завершено, поиск может пропустить человека, который назван только в межведомственном запросе.",
-                "Until the upgrade is complete, the search may miss somebody whom only an interagency request names.",
-            )) } }
+            @if !found.caveat.is_empty() { p.note { (found.caveat) } }
             @if found.records.is_empty() { (empty_message(l.t("Ничего не найдено. Сверьте номер и поищите по имени; обращение можно записать и без записей.", "Nothing was found. Check the number and search by name; a request may also have no records."))) }
             @for one in &found.records { @if let Some(record) = &one.record {
                 label {

@@ -24,6 +24,8 @@ pub enum Plant {
     OtherPassport,
     /// A second party has got the first one's copy.
     OtherCollector,
+    /// The first party's copy names a second party beside its own.
+    SecondCollector,
     /// An original is with the applicant in the case that accounts for it, and the others still refer to that case.
     VanishedOriginal,
     LostPayment,
@@ -99,6 +101,10 @@ impl Plant {
             Self::OtherCollector => {
                 case.applicants.push(markers::applicant(999));
                 case.parties[0].received_by = markers::surname(999);
+            }
+            Self::SecondCollector => {
+                case.applicants.push(markers::applicant(999));
+                case.parties[0].received_by = format!("{}, {}", case.parties[0].name, markers::surname(999));
             }
             Self::LostPayment => fee.reference.clear(),
             Self::ShortPayment => fee.paid_kopecks = fee.paid_kopecks.saturating_sub(100),

@@ -77,7 +77,7 @@ pub async fn run(session: &Session, command: PrivacyCommand) -> Result<(), Failu
         PrivacyCommand::Act(args) => erase::act(session, args).await?,
         PrivacyCommand::Purge => purge::run(session).await?,
         PrivacyCommand::Find { person } => {
-            let response = session.call(v1::FindPersonRecordsRequest { read, person }).await?;
+            let response = find(session, person).await?;
             output::print(format, &response, |r| {
                 let more = if r.partial {
                     "\nthe list is incomplete: search by a number, or again after these are erased"
@@ -93,6 +93,15 @@ pub async fn run(session: &Session, command: PrivacyCommand) -> Result<(), Failu
         PrivacyCommand::Request(command) => requests::run(session, command).await?,
     }
     Ok(())
+}
+
+/// Searches for a person's records, and warns if the cluster cannot find some kinds of them.
+async fn find(session: &Session, person: String) -> Result<v1::FindPersonRecordsResponse, Failure> {
+    let found = session.call(v1::FindPersonRecordsRequest { read: session.read(), person }).await?;
+    if !found.caveat.is_empty() {
+        eprintln!("oknoctl: warning: {}", found.caveat);
+    }
+    Ok(found)
 }
 
 /// Warns if documents are printed without the operator's name or address.

@@ -99,7 +99,7 @@ pub async fn run(session: &Session, command: RequestCommand) -> Result<(), Failu
     let (format, meta, read) = (session.format, session.meta(), session.read());
     match command {
         RequestCommand::Add { kind, person, also, reference, day } => {
-            let found = session.call(v1::FindPersonRecordsRequest { read, person }).await?;
+            let found = super::find(session, person).await?;
             if let Some(unknown) =
                 also.iter().find(|name| !found.records.iter().any(|one| is_named(one, name)))
             {

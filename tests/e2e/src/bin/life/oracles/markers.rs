@@ -64,7 +64,8 @@ pub fn mixed_up(case: &v1::Case) -> Vec<String> {
     for (applicant, party) in case.applicants.iter().zip(&case.parties) {
         let (own, collectors) = (people_in(&format!("{applicant:?}")), people_in(&party.received_by));
         // A service on the spot names everybody who is present for each copy.
-        let is_for_others = collectors.is_disjoint(&own) && !collectors.is_disjoint(&parties(case));
+        let is_present = case.route() == v1::Route::OnTheSpot && !collectors.is_disjoint(&own);
+        let is_for_others = !is_present && !collectors.is_disjoint(&(&parties(case) - &own));
         if is_for_others && !party.received_by.contains("доверенн") {
             broken.push("a party's copy is given to another party".into());
         }
