@@ -34,7 +34,7 @@ fn world(level: u32) -> World {
     world
 }
 
-fn order() -> Box<Order> {
+pub fn order() -> Box<Order> {
     Box::new(Order { open: true, ..Order::new(Ground::Request, "act-1", "обращение № 7") })
 }
 

@@ -30,6 +30,7 @@ mod locations;
 mod notices;
 mod numbers;
 mod office_sync;
+mod originals;
 mod people;
 mod privacy;
 mod queue_changes;

@@ -18,17 +18,17 @@ const SAME_PAYMENT_MAX: usize = 2 * BATCH_MAX;
 const SAME_NUMBER_PAGES_MAX: usize = 50;
 
 impl Snapshot {
-    /// Returns the wanted ones of the cases that may have this case's batch key, by their numbers. Those from below feature level 11
-    /// are found by their first applicant, and so is the case that continues an annulled one.
-    pub fn with_batch_key(
-        &self,
-        case: &Case,
-        is_wanted: impl Fn(&Case) -> bool,
-    ) -> Result<Vec<Case>, StorageError> {
+    /// Returns the wanted ones of the cases that may be linked to this one, by their numbers. Those that were linked below feature
+    /// level 12 may be on no list, and are found by their first applicant.
+    pub fn related(&self, case: &Case, is_wanted: impl Fn(&Case) -> bool) -> Result<Vec<Case>, StorageError> {
         let (head, mut found) = (case.head(), BTreeMap::new());
-        let keys = [Some(List::Batch.key(&head.details.batch)), head.applicant_keys.first().copied()];
-        for key in keys.into_iter().flatten().filter(|_| !head.details.batch.is_empty() || case.is_annulled())
-        {
+        let keys = [
+            (!head.details.batch.is_empty()).then(|| List::Batch.key(&head.details.batch)),
+            Some(List::Linked.key(case.id())),
+            case.moved_from().map(|id| List::Linked.key(id)),
+            head.applicant_keys.first().copied(),
+        ];
+        for key in keys.into_iter().flatten().filter(|_| case.has_linked_cases()) {
             let mut after = None;
             loop {
                 let page = self.list_cases(&CaseFilter::Applicant(key), after.as_ref(), BATCH_MAX)?;
@@ -53,9 +53,8 @@ impl Cases for Snapshot {
     }
 
     fn linked(&self, case: &Case) -> Result<Vec<Case>, StorageError> {
-        let mut linked =
-            self.with_batch_key(case, |one| case.shares_batch_with(one) || one.refers_to(case))?;
-        for id in case.moved_from().into_iter().chain(case.referred_cases()) {
+        let mut linked = self.related(case, |one| case.is_linked_to(one))?;
+        for id in case.linked_ids() {
             if linked.iter().all(|one| one.id() != id) {
                 linked.extend(Some(self.case(id)?).filter(|one| one.head().opened.is_some()));
             }

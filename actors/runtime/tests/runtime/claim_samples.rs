@@ -1,5 +1,6 @@
 //! A sample of each record that feature level 12 adds, for the golden files.
 
+use okno_domain::case::ledger::custody::{Cause, Holder, Item, Move};
 use okno_domain::{
     case::{
         self, CaseFee, FeeStatus,
@@ -40,6 +41,20 @@ pub fn records() -> Vec<Record> {
         Entry::Decided(decided.clone()),
         Entry::Waived { kind: "inn.by-document".into(), reason: "Нет соглашения".into() },
         Entry::RequestsOutdated(2),
+        Entry::Moved(Move {
+            items: vec![Item::Document(3)],
+            to: Holder::Case("first".into()),
+            note: String::new(),
+            stamp: case::Stamp {
+                at_ms: 7,
+                by: Principal { kind: "operator".into(), id: "anna".into() },
+                workstation: String::new(),
+                window: String::new(),
+            },
+            step: 1,
+            cause: Cause::Implied,
+            twin: 2,
+        }),
     ];
     let ledger = Ledger {
         claims: claims.to_vec(),

@@ -52,6 +52,7 @@ pub fn records() -> Vec<Record> {
                 stamp: stamp.clone(),
                 step: 4,
                 cause,
+                twin: 0,
             },
         ),
     );

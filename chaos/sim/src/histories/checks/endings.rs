@@ -190,7 +190,9 @@ impl World {
                 Holder::Authority => Holder::Centre,
                 _ => continue,
             };
-            acts.push(ledger::Command::Move { items: vec![item], to, note: text(), seen: None }.into());
+            acts.push(
+                ledger::Command::Move { items: vec![item], to, note: text(), seen: None, twin: 0 }.into(),
+            );
         }
         if let Some(decision) = case.steps().filter(|record| record.is_decision() && case.is_open()).last() {
             acts.push(Command::SignStatement(Box::new(Signing {

@@ -170,7 +170,8 @@ impl World {
                 let to = if is == Holder::Centre { Holder::Recipient } else { Holder::Centre };
                 let refusal = self.tried(
                     case,
-                    &Command::Move { items: vec![item], to, note: "лично".into(), seen: None }.into(),
+                    &Command::Move { items: vec![item], to, note: "лично".into(), seen: None, twin: 0 }
+                        .into(),
                 );
                 self.expect(
                     refusal.is_none() || case.office_placement().is_some(),

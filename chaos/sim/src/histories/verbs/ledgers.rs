@@ -137,10 +137,7 @@ impl Cases for Copies<'_> {
     }
 
     fn linked(&self, case: &Case) -> Result<Vec<Case>, ()> {
-        let is_linked = |one: &&Case| {
-            case.shares_batch_with(one) || one.refers_to(case) || case.moved_from() == Some(one.id())
-        };
-        Ok(self.0.iter().filter(is_linked).cloned().collect())
+        Ok(self.0.iter().filter(|one| case.is_linked_to(one)).cloned().collect())
     }
 
     fn claimants(&self, _: &Case) -> Result<Claimants, ()> {
@@ -265,7 +262,7 @@ fn move_papers(w: &mut World) -> Option<()> {
         .one_of([Holder::Centre, Holder::Authority, Holder::Recipient, Holder::Kept, Holder::Lost])
         .filter(|to| *to == Holder::Centre || case.document_of(item).is_some() || case.must_follow(item))?;
     let (note, seen) = (w.text(), u32::try_from(case.ledger().moves.len()).ok());
-    w.give(Command::Move { items: vec![item], to: to.clone(), note, seen }.into())?;
+    w.give(Command::Move { items: vec![item], to: to.clone(), note, seen, twin: 0 }.into())?;
     let after = w.cluster.read::<Case>(case.id())?;
     let expected = case.papers().map(|(own, holder)| (own, if own == item { to.clone() } else { holder }));
     w.expect(after.papers().eq(expected), Custody, "a paper is not where it was put", &(item, &to));

@@ -71,7 +71,7 @@ impl Backend {
         if case.head().details.batch.is_empty() {
             return Ok(Vec::new());
         }
-        self.blocking_read(|| self.query.snapshot()?.with_batch_key(case, |one| case.shares_batch_with(one)))
+        self.blocking_read(|| self.query.snapshot()?.related(case, |one| case.shares_batch_with(one)))
     }
 
     /// Returns a case with a verdict on every payment. It reads other cases only for a payment that has none stored.
@@ -341,7 +341,7 @@ impl WriteCall {
         self.with_verdict(&target.id, reply, meta).await
     }
 
-    /// Passes on what the cases on a register of unclaimed results share with others. The originals pass before the print, so that
+    /// Passes on what the cases on a register share with others. The originals pass before the print, so that
     /// the sheet shows what leaves. The notices pass with `hand_over`, because a printed register may still be cancelled.
     pub(crate) async fn prepare_register(
         &self,

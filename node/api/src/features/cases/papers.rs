@@ -190,6 +190,7 @@ pub(super) async fn move_papers(
             })?,
         note: typed::line(&message.note),
         seen: message.seen_moves,
+        twin: 0,
     };
     let (_, meta) = call.command_to::<Case>(case_ref(&message.case_id)?, command.into()).await?;
     Ok(v1::MovePapersResponse { meta })

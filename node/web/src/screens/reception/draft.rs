@@ -300,7 +300,7 @@ impl Reception {
     pub async fn save_once(&mut self, base: &str, mut fields: Fields) -> PageResult<()> {
         self.check_base(base)?;
         fields.retain(|name, _| !is_reserved(name));
-        super::fee::keep_unseen(&self.stored, &mut fields);
+        super::fee::keep_unseen(self.signed.l, &self.stored, &mut fields)?;
         // Strip the control characters that scanners and word processors leave behind. All fields are
         // single-line, since the answers are JSON.
         fields.values_mut().for_each(|text| text.retain(|letter| !letter.is_control()));

@@ -162,14 +162,38 @@ pub fn payments_of(case: &v1::Case) -> Vec<v1::CasePayment> {
 
 /// The form's field with the payment that the reception's cases had when the form was rendered.
 const STORED: &str = "fee_stored";
+/// The hidden field with [`Note::payment_details`] at that time.
+const STORED_DETAILS: &str = "fee_stored_details";
+pub const DETAILS: [&str; 3] = ["fee_paid", "fee_checked", "fee_exemption"];
 
-/// Drops a posted form's empty payment if another tab has stored one since, which that form would remove unseen.
-pub fn keep_unseen(draft: &Fields, posted: &mut Fields) {
-    let has_seen_none = posted.iter().any(|field| field == (STORED, ""));
+/// Keeps a posted form from removing or replacing a payment that another tab has stored since. A form that says nothing new loses
+/// its payment's fields, and one that names another payment is refused.
+pub fn keep_unseen(l: Language, draft: &Fields, posted: &mut Fields) -> PageResult<()> {
+    let note = Note::of(draft);
+    let (stored, typed) = (note.payment(), posted.get("fee_reference"));
+    let seen = posted.iter().find(|(name, _)| *name == STORED).map(|(_, seen)| seen);
     let is_unseen =
-        has_seen_none && posted.get("fee_reference").is_empty() && !Note::of(draft).payment().is_empty();
+        seen.is_some_and(|seen| !stored.is_empty() && !is_same(seen, stored) && !is_same(typed, stored));
+    let is_another = is_unseen && !typed.is_empty() && seen.is_some_and(|seen| !is_same(seen, typed));
+    let has_other_details = !stored.is_empty()
+        && is_same(typed, stored)
+        && posted.has(STORED_DETAILS)
+        && posted.get(STORED_DETAILS) != note.payment_details()
+        && DETAILS.iter().any(|name| posted.has(name) && posted.get(name) != draft.get(name));
+    if is_another || has_other_details {
+        let text = format!(
+            "{} {stored}. {}",
+            l.t(
+                "Пока страница была открыта, в деле записан платёж",
+                "Since this page was opened, the case has got the payment"
+            ),
+            l.t("Обновите страницу и проверьте оплату.", "Reload the page and check the payment."),
+        );
+        return Err(PageError::new(l, text));
+    }
     let is_payment = |name: &str| ["fee_reference", "fee_paid", "fee_checked"].contains(&name);
-    posted.retain(|name, _| name != STORED && !(is_unseen && is_payment(name)));
+    posted.retain(|name, _| name != STORED && name != STORED_DETAILS && !(is_unseen && is_payment(name)));
+    Ok(())
 }
 
 /// Returns true if two references differ at most in the separators that a node may have removed. This tells whether a clerk
@@ -383,6 +407,7 @@ pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Html
                 full => (roubles(full * batch::count(draft, service))),
             } }
             input type="hidden" name=(STORED) value=(Note::of(draft).payment());
+            input type="hidden" name=(STORED_DETAILS) value=(Note::of(draft).payment_details());
             (counted(l, &payment))
             @if fee.assessed_above.is_some() {
                 details open[fee.kopecks == 0 || draft.has("fee_assessed")] {

@@ -52,6 +52,12 @@ impl Note {
         self.0.get("payment")
     }
 
+    /// Returns a digest of that payment's sum and tick, and of the exemption, as the cases have them.
+    pub fn payment_details(&self) -> String {
+        let noted = self.0.within(DIGEST);
+        crate::forms::digest(super::fee::DETAILS.map(|name| noted.get(name)).join(" "))
+    }
+
     /// Returns the sum of the cases' other payments that count.
     pub fn other_kopecks(&self) -> u64 {
         self.0.get("other").parse().unwrap_or(0)

@@ -10,14 +10,18 @@ use crate::{
         self, Case, Document, DocumentForm, DocumentHandling, Event, Stamp, State, Step, StepKind,
         StepRecord, get, is_done,
     },
-    catalogue::{InSet, Route},
+    catalogue::{Dated, InSet, Route},
     entity::Context,
     mutants::{self, Fault},
+    since::Since,
     transfer::{LineStatus, Purpose},
 };
 use okno_application::documents::{KEPT, RESULT};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+
+/// The note of the move by which a case at the authority takes over an original that has never left the centre.
+pub(super) const STILL_TO_SEND: &str = "Оригинал остался в МФЦ, его нужно дослать";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Item {
@@ -50,6 +54,9 @@ pub struct Move {
     /// The step that caused the move, or else the case's last step.
     pub step: u32,
     pub cause: Cause,
+    /// For a reference to another case, the number of the paper's row there. It is 0 below feature level 12.
+    #[serde(default, with = "Since::<12>", skip_serializing_if = "Since::<12>::is_absent")]
+    pub twin: u32,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -110,8 +117,14 @@ impl Case {
         if is_out { Holder::Authority } else { Holder::Centre }
     }
 
-    fn is_late(&self, document: &Document) -> bool {
+    pub(super) fn is_late(&self, document: &Document) -> bool {
         self.paper_sending().is_some_and(|sent| sent.number == 0 || document.added_ms > sent.stamp.at_ms)
+    }
+
+    /// Returns true for a paper that the service never puts into a set.
+    pub(super) fn stays_in_office(&self, item: Item, catalogue: Dated<'_>) -> bool {
+        let kind = self.document_of(item).and_then(|one| self.service(catalogue)?.document(&one.kind));
+        kind.is_some_and(|kind| kind.set == InSet::Never)
     }
 
     pub fn document_of(&self, item: Item) -> Option<&Document> {
@@ -179,7 +192,10 @@ impl Case {
     pub fn must_follow(&self, item: Item) -> bool {
         self.is_at_authority()
             && self.holder(item) == Some(Holder::Centre)
-            && self.document_of(item).is_none_or(|one| self.is_late(one) && self.last_move(item).is_none())
+            && self.document_of(item).is_none_or(|one| match self.last_move(item) {
+                Some(last) => last.cause == Cause::Implied && last.note == STILL_TO_SEND,
+                None => self.is_late(one),
+            })
     }
 
     /// Returns true if the authority must send papers back.
@@ -252,9 +268,7 @@ impl Case {
         let mut moved = BTreeMap::<Holder, Vec<Item>>::new();
         for (item, read) in after.papers() {
             let (document, last) = (after.document_of(item), self.last_move(item));
-            let stays = document
-                .and_then(|one| after.service(context.dated())?.document(&one.kind))
-                .is_some_and(|kind| kind.set == InSet::Never);
+            let stays = after.stays_in_office(item, context.dated());
             let is_missed = last
                 .zip(self.decision())
                 .is_some_and(|(last, decision)| last.cause == Cause::Clerk && last.step >= decision.number);
@@ -294,8 +308,16 @@ impl Case {
         moved
             .into_iter()
             .map(|(to, items)| {
-                Entry::Moved(Move { items, to, note: String::new(), stamp: stamp.clone(), step, cause })
-                    .into()
+                Entry::Moved(Move {
+                    items,
+                    to,
+                    note: String::new(),
+                    stamp: stamp.clone(),
+                    step,
+                    cause,
+                    twin: 0,
+                })
+                .into()
             })
             .collect()
     }

@@ -12,6 +12,7 @@ pub mod plans;
 pub mod rehearsal;
 pub mod results;
 pub mod subject;
+mod twins;
 
 use crate::{
     case::{
@@ -53,8 +54,15 @@ pub enum Command {
         #[serde(with = "Since::<12>")]
         has_other_payer: bool,
     },
-    /// Records who holds some papers now. `seen` is the number of moves that the caller knew.
-    Move { items: Vec<Item>, to: Holder, note: String, seen: Option<u32> },
+    /// Records who holds some papers now. `seen` is the number of moves that the caller knew, and `twin` is as in [`Move`].
+    Move {
+        items: Vec<Item>,
+        to: Holder,
+        note: String,
+        seen: Option<u32>,
+        #[serde(default, with = "Since::<12>", skip_serializing_if = "Since::<12>::is_absent")]
+        twin: u32,
+    },
     /// Asks the authority to send back the papers that it holds.
     Recall { reason: String },
     /// Takes the decision out of force, so that the authority corrects its result within the term.
@@ -123,10 +131,12 @@ pub enum List {
     ToIssue,
     /// An office's orders without papers, which end by themselves unless their delivery is confirmed.
     Undelivered,
+    /// The cases that continue a case, or have referred to it for an original.
+    Linked,
 }
 
 impl List {
-    /// Returns the index key for an office, an authority, a batch, a service, a channel or an object.
+    /// Returns the index key for an office, an authority, a batch, a service, a channel, an object or a case.
     pub fn key(self, owner: &str) -> ApplicantKey {
         // A key ignores punctuation and case, which tell codes apart.
         let owner = String::from_iter(owner.bytes().map(|byte| format!("{byte:03}")));
@@ -300,7 +310,9 @@ impl Case {
             Command::Take { from, shares, has_other_payer } => {
                 self.take(from, shares, *has_other_payer, context)
             }
-            Command::Move { items, to, note, seen } => self.move_papers(items, to, note, *seen, context),
+            Command::Move { items, to, note, seen, twin } => {
+                self.move_papers(items, (to, *twin), note, *seen, context)
+            }
             Command::Recall { reason } => self.recall(reason, context),
             Command::ReturnResult { reason, term } => self.return_result(reason, term, context),
             Command::Step { step, needed, .. } => {
@@ -364,6 +376,7 @@ impl Case {
         let keys = keys
             .chain(self.delivery_list(context.dated(), context.level).map(|(list, owner)| list.key(owner)));
         let keys = keys.chain(self.exchanges().map(|exchange| List::Channel.key(&exchange.channel)));
+        let keys = keys.chain(self.linked_ids().map(|id| List::Linked.key(id)));
         let lists = Lists { keys: keys.chain(self.payment_keys()).collect(), owes_papers };
         (lists != self.ledger().lists).then(|| Entry::Listed(lists).into())
     }

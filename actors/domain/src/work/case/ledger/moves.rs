@@ -33,24 +33,24 @@ impl Case {
     fn moved(
         &self,
         items: Vec<Item>,
-        to: Holder,
+        (to, twin): (Holder, u32),
         (cause, note): (Cause, &str),
         context: &Context<'_>,
     ) -> Event {
         let (stamp, step) = (stamp(self.acting_office(context), context), self.root.steps_last);
-        Entry::Moved(Move { items, to, note: note.to_owned(), stamp, step, cause }).into()
+        Entry::Moved(Move { items, to, note: note.to_owned(), stamp, step, cause, twin }).into()
     }
 
     pub(super) fn move_papers(
         &self,
         items: &[Item],
-        to: &Holder,
+        (to, twin): (&Holder, u32),
         note: &str,
         seen: Option<u32>,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         self.expect_room("note", note)?;
-        if items.is_empty() || *to == Holder::Unknown {
+        if items.is_empty() || *to == Holder::Unknown && seen.is_some() {
             return Err(explained(FIELD_INVALID, "Отметьте документы", "Name the papers and their holder")
                 .with("papers", "at least one"));
         }
@@ -124,7 +124,7 @@ impl Case {
             }
         }
         let cause = if is_between_cases { Cause::Implied } else { Cause::Clerk };
-        decision.events.push(self.moved(items.to_vec(), to.clone(), (cause, note), context));
+        decision.events.push(self.moved(items.to_vec(), (to.clone(), twin), (cause, note), context));
         Ok(decision)
     }
 
@@ -187,7 +187,12 @@ impl Case {
             );
         }
         self.then_note(&mut decision, (Topic::Misprint, reason), context)?;
-        decision.events.push(self.moved(vec![Item::Result], Holder::Centre, (Cause::Implied, ""), context));
+        decision.events.push(self.moved(
+            vec![Item::Result],
+            (Holder::Centre, 0),
+            (Cause::Implied, ""),
+            context,
+        ));
         Ok(decision)
     }
 }

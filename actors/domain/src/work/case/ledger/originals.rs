@@ -1,23 +1,29 @@
-//! Originals that several cases list. One of them accounts for the paper, and the others refer to that case ([`Holder::Case`]).
+//! Originals that several cases list. One of them, the keeper, accounts for the paper, and the others refer to it ([`Holder::Case`]).
 //!
-//! These plans keep the references true when a case ends, is erased or moved, or gives the paper back.
+//! Whatever changes in one of these cases, [`Case::plan_originals`] asks the same three questions about each paper:
+//!
+//! 1. **Where is it?** Where the change has put it, or else where its keeper says.
+//! 2. **Who keeps it?** The same case, unless that has ended or no longer lists it, and an open case can take it over.
+//! 3. **What do the other rows say?** They refer to the keeper, or say that the paper has gone back or is lost.
+//!
+//! An ended case keeps an old reference, because a change would start its retention term again.
 
 use super::{
     Command as Ledger,
-    custody::{Holder, Item},
+    custody::{Holder, Item, STILL_TO_SEND},
     moves::conflict,
     plans::Plan,
 };
 use crate::{
-    case::{Case, Command, Document, Lifecycle, State, check::OTHER},
+    case::{Case, Command, State, StepKind},
+    catalogue::Dated,
     entity::Refusal,
+    transfer::{LineStatus, Purpose},
 };
+use std::cmp::Reverse;
 
 /// The note of a move that repeats what happened to a paper in the case that accounts for it.
 const AS_IN_LINKED_CASE: &str = "По связанному делу";
-
-/// A test of whether this case's row and another's are the same paper.
-type Likeness<'a> = &'a dyn Fn(&Document, &Document) -> bool;
 
 /// Returns true if no set can contain a paper with this holder.
 const fn is_gone(holder: &Holder) -> bool {
@@ -29,281 +35,325 @@ const fn is_held(holder: &Holder) -> bool {
     matches!(holder, Holder::Centre | Holder::Authority | Holder::Kept)
 }
 
-impl Case {
-    /// Returns the ids of the cases that have ever accounted for one of this case's originals.
-    pub fn referred_cases(&self) -> impl Iterator<Item = &str> {
-        self.ledger().moves.iter().filter_map(|one| match &one.to {
-            Holder::Case(id) => Some(id.as_str()),
-            _ => None,
+/// One case's row for an original.
+#[derive(Clone)]
+struct Row<'a> {
+    /// The case before the change, and after it. They are the same for every case but the changed one.
+    case: &'a Case,
+    after: &'a Case,
+    item: Item,
+    holder: Holder,
+}
+
+impl<'a> Row<'a> {
+    fn of(case: &'a Case, item: Item) -> Option<Self> {
+        Some(Self { case, after: case, item, holder: case.holder(item)? })
+    }
+
+    fn is(&self, other: &Self) -> bool {
+        self.case.id == other.case.id
+    }
+
+    fn refers_to(&self, case: &Case) -> bool {
+        matches!(&self.holder, Holder::Case(id) if id == case.id())
+    }
+
+    /// Returns false if the change strikes the row out, makes it a copy, erases the case or ends it as a draft.
+    fn stays(&self) -> bool {
+        let is_turned_away = self.after.is_withdrawn() && self.after.root.due.is_none();
+        !is_turned_away && self.after.document_of(self.item).is_some_and(|row| row.is_returnable())
+    }
+
+    fn is_open(&self) -> bool {
+        self.stays() && self.after.is_open()
+    }
+
+    /// Returns true if the case is on a register to its authority, or goes there with this change.
+    fn is_leaving(&self) -> bool {
+        let is_listed = self
+            .after
+            .placement()
+            .is_some_and(|own| own.purpose == Purpose::Sets && own.stands == LineStatus::Listed);
+        is_listed
+            || self.case.awaits_transfer()
+                && self.after.set_holder() == Holder::Authority
+                && self.case.set_holder() == Holder::Centre
+    }
+
+    fn has_authority_of(&self, other: &Self, catalogue: Dated<'_>) -> bool {
+        let [own, theirs] =
+            [self, other].map(|row| row.case.service(catalogue).map(|service| &service.authority));
+        own == theirs
+    }
+
+    /// Returns when the authority last had the paper from this case, if it ever has.
+    fn at_authority_until_ms(&self) -> Option<i64> {
+        if matches!(self.holder, Holder::Authority | Holder::Kept) {
+            return Some(i64::MAX);
+        }
+        let moves =
+            Vec::from_iter(self.case.ledger().moves.iter().filter(|one| one.items.contains(&self.item)));
+        if let Some(sent) = moves.iter().rposition(|one| matches!(one.to, Holder::Authority | Holder::Kept)) {
+            return moves.get(sent + 1).map(|next| next.stamp.at_ms);
+        }
+        // Without a move of its own, the paper has left and come back with its set.
+        let sent = self.case.paper_sending()?;
+        let has_left = !self.case.is_late(self.case.document_of(self.item)?)
+            && moves.iter().all(|one| one.step >= sent.number);
+        let mut later = self.case.steps().filter(|record| record.number > sent.number);
+        let back = later.find(|record| {
+            record.step.result_details().is_some() || record.step.kind() == StepKind::ReturnForCorrection
+        });
+        moves
+            .first()
+            .map(|next| next.stamp.at_ms)
+            .into_iter()
+            .chain(back.map(|record| record.stamp.at_ms))
+            .min()
+            .filter(|_| has_left)
+    }
+
+    /// Returns true if this case can take over a paper that lies in the keeper's office.
+    fn lies_beside(&self, keeper: &Self) -> bool {
+        let office = keeper.case.holding_office();
+        keeper.case.paper_lies_in(office) && self.after.paper_lies_in(office)
+    }
+
+    /// Returns true if this case can take over a paper from where the keeper has it.
+    fn can_take(&self, keeper: &Self, catalogue: Dated<'_>) -> bool {
+        match keeper.holder {
+            Holder::Centre => self.lies_beside(keeper),
+            Holder::Authority => {
+                (self.after.set_holder() == Holder::Authority || self.is_leaving())
+                    && self.has_authority_of(keeper, catalogue)
+            }
+            _ => false,
+        }
+    }
+
+    fn moved(&self, to: Holder, note: &str, twin: u32) -> Option<(String, Command)> {
+        let (items, note) = (vec![self.item], note.to_owned());
+        (self.holder != to).then(|| self.case.order(Ledger::Move { items, to, note, seen: None, twin }))
+    }
+
+    fn referring_to(&self, keeper: &Self) -> Option<(String, Command)> {
+        let twin = if let Item::Document(number) = keeper.item { number } else { 0 };
+        self.moved(Holder::Case(keeper.case.id.to_string()), "", twin)
+    }
+}
+
+/// All rows of one original, while one of their cases changes.
+struct Paper<'a> {
+    own: Row<'a>,
+    others: Vec<Row<'a>>,
+    catalogue: Dated<'a>,
+}
+
+impl<'a> Paper<'a> {
+    fn of(
+        before: &'a Case,
+        after: &'a Case,
+        item: Item,
+        linked: &'a [Case],
+        catalogue: Dated<'a>,
+    ) -> Option<Self> {
+        let own = Row { after, ..Row::of(before, item)? };
+        let twins = before.twins_among(item, linked, catalogue);
+        let mut others = Vec::from_iter(twins.into_iter().filter_map(|(case, item)| Row::of(case, item)));
+        // A case that was never accepted has not taken the paper, unless a joint acceptance has made it the keeper in advance.
+        let all = [&others[..], std::slice::from_ref(&own)].concat();
+        others.retain(|row| row.case.root.due.is_some() || all.iter().any(|one| one.refers_to(row.case)));
+        let is_used = after.root.due.is_some() || all.iter().any(|one| one.refers_to(before));
+        let is_shared = !others.is_empty() || matches!(own.holder, Holder::Case(_));
+        (is_shared && (is_used || before.root.due.is_some())).then_some(Self { own, others, catalogue })
+    }
+
+    fn rows(&self) -> impl Iterator<Item = &Row<'a>> + Clone {
+        [&self.own].into_iter().chain(&self.others)
+    }
+
+    fn is_accepted_now(&self) -> bool {
+        self.own.case.state() == State::Draft && self.own.stays()
+    }
+
+    /// Returns the changed case's row afterwards, if the change has moved the paper.
+    fn news(&self) -> Option<Row<'a>> {
+        let holder = self.own.after.holder(self.own.item).filter(|_| self.own.stays())?;
+        let is_news = holder != self.own.holder && (is_held(&holder) || is_gone(&holder));
+        // A row that was entered separately, or copied, knows less than one whose paper has gone to the authority.
+        let is_elsewhere = (self.own.is_leaving() || self.is_accepted_now())
+            && self.others.iter().any(|row| matches!(row.holder, Holder::Authority | Holder::Kept));
+        (is_news && !is_elsewhere).then(|| Row { holder, ..self.own.clone() })
+    }
+
+    /// Returns the row that knows where the paper is. Rows disagree only if they were entered separately, or if their cases have ended.
+    fn best_informed(&self) -> Option<&Row<'a>> {
+        // A draft's row is only a copy of the others.
+        let rows = self.rows().filter(|row| !(row.is(&self.own) && self.is_accepted_now()));
+        rows.filter(|row| is_held(&row.holder) || is_gone(&row.holder)).max_by_key(|row| {
+            let is_keeper = is_held(&row.holder);
+            (
+                is_keeper,
+                matches!(row.holder, Holder::Authority | Holder::Kept),
+                is_keeper && self.rows().any(|one| one.refers_to(row.case)),
+                is_keeper && row.case.is_open(),
+                is_keeper && row.is_leaving(),
+                row.case.last_move(row.item).map(|last| last.stamp.at_ms),
+                Reverse(row.case.root.due.as_ref().map(|due| due.accepted_ms)),
+            )
         })
     }
 
-    /// Returns true if the other case has accounted for one of this case's originals. That outlasts a correction which ends their batch.
-    pub fn refers_to(&self, other: &Self) -> bool {
-        self.referred_cases().any(|id| id == other.id())
-    }
-
-    /// Plans the move of a paper, unless it has that holder.
-    pub(super) fn place(&self, item: Item, to: Holder) -> Option<(String, Command)> {
-        let note = if is_gone(&to) { AS_IN_LINKED_CASE.to_owned() } else { String::new() };
-        (self.holder(item)? != to)
-            .then(|| self.order(Ledger::Move { items: vec![item], to, note, seen: None }))
-    }
-
-    /// Returns true if a row has ever referred to another case. Its twins are then one paper, and not just papers of the same name.
-    fn has_referred(&self, item: Item) -> bool {
-        self.ledger().moves.iter().any(|one| one.items.contains(&item) && matches!(one.to, Holder::Case(_)))
-    }
-
-    fn twin_of(&self, item: Item, other: &Self) -> Option<Item> {
-        self.twins_in(other).into_iter().find(|(own, _)| *own == item).map(|(_, twin)| twin)
-    }
-
-    /// Pairs this case's originals with the rows that list the same papers in another. Once a row has referred to the other case, it
-    /// stays paired although its kind or its number is corrected in only one of them.
-    pub(super) fn twins_in(&self, other: &Self) -> Vec<(Item, Item)> {
-        let has_referred = |case: &Self, row: &Document, to: &Self| {
-            let mut moves =
-                case.ledger().moves.iter().filter(|one| one.items.contains(&Item::Document(row.number)));
-            moves.any(|one| matches!(&one.to, Holder::Case(id) if id == to.id()))
-        };
-        let is_linked = |own: &Document, theirs: &Document| {
-            has_referred(self, own, other) || has_referred(other, theirs, self)
-        };
-        let is_move = other.moved_from() == Some(self.id()) || self.moved_from() == Some(other.id());
-        let is_from_reception = |case: &Self, row: &Document| {
-            case.root.due.as_ref().is_none_or(|due| row.added_ms <= due.accepted_ms)
-        };
-        // Papers without numbers are the same only if a reception has copied the row.
-        let has_same_number = |own: &Document, theirs: &Document| {
-            let is_copied = is_move || is_from_reception(self, own) && is_from_reception(other, theirs);
-            own.reference == theirs.reference && (is_copied || !own.reference.is_empty())
-        };
-        // The note is the name of a paper whose kind is `OTHER`.
-        let has_same_name = |own: &Document, theirs: &Document| {
-            own.kind == theirs.kind && (own.kind != OTHER || own.note == theirs.note)
-        };
-        let likenesses: [Likeness<'_>; 7] = [
-            &|own, theirs| {
-                has_same_name(own, theirs) && is_linked(own, theirs) && own.reference == theirs.reference
-            },
-            &|own, theirs| has_same_name(own, theirs) && has_same_number(own, theirs),
-            // A move turns a kind that the new service does not list into `OTHER`, and never the other way round.
-            &|own, theirs| {
-                let (old, new) =
-                    if self.moved_from() == Some(other.id()) { (theirs, own) } else { (own, theirs) };
-                is_move && old.kind != OTHER && new.kind == OTHER && old.reference == new.reference
-            },
-            &|own, theirs| {
-                let is_renamed = is_move
-                    && own.kind == theirs.kind
-                    && (own.note.starts_with(&theirs.note) || theirs.note.starts_with(&own.note));
-                [own, theirs].iter().any(|one| one.kind == OTHER)
-                    && own.reference == theirs.reference
-                    && (is_renamed || !own.reference.is_empty())
-            },
-            &|own, theirs| is_linked(own, theirs) && has_same_name(own, theirs),
-            &|own, theirs| is_linked(own, theirs) && own.reference == theirs.reference,
-            &|own, theirs| is_linked(own, theirs) && own.kind == theirs.kind,
-        ];
-        let [mut unpaired, mut left] =
-            [self, other].map(|case| Vec::from_iter(case.documents().filter(|one| one.is_returnable())));
-        let mut pairs = Vec::new();
-        for is_alike in likenesses {
-            unpaired.retain(|own| {
-                let Some(at) = left.iter().position(|theirs| is_alike(own, theirs)) else { return true };
-                pairs.push((Item::Document(own.number), Item::Document(left.remove(at).number)));
-                false
-            });
+    /// Returns the case that takes a paper over from its keeper. One that has yet to send it goes first.
+    fn heir_of(&self, keeper: &Row<'a>) -> Option<&Row<'a>> {
+        let last_step = keeper.after.steps().last();
+        let has_left_desk = keeper.case.is_open()
+            && last_step.is_some_and(|last| last.step.kind().hands_out() && !last.is_download());
+        // At the desk, a clerk has said what happens to the originals.
+        if keeper.is_open() || keeper.stays() && has_left_desk {
+            return None;
         }
-        pairs.sort();
-        pairs
-    }
-
-    /// Returns true if a paper of this case, which has this holder, lies with the other case's set.
-    fn lies_with(&self, holder: &Holder, other: &Self) -> bool {
-        *holder == other.set_holder() && self.paper_lies_in(other.holding_office())
-    }
-
-    /// Plans that another case accounts for the originals which lie with its own set. For the others, it refers to this case.
-    pub(super) fn pass_originals(&self, to: &Self) -> Plan {
-        let mut plan = Plan::new();
-        for (own, twin) in self.twins_in(to) {
-            match self.holder(own) {
-                Some(holder) if self.lies_with(&holder, to) => {
-                    plan.extend(to.place(twin, holder));
-                    plan.extend(self.place(own, Holder::Case(to.id.to_string())));
-                }
-                Some(Holder::Centre | Holder::Authority) => {
-                    plan.extend(to.place(twin, Holder::Case(self.id.to_string())));
-                }
-                _ => {}
-            }
+        // A case that had ended before keeps the paper until somebody fetches it: for a case that joins, or that leaves for the authority.
+        let joins = self.is_accepted_now() || !self.own.case.is_open() && self.own.is_open();
+        if !keeper.case.is_open() && keeper.stays() && !joins && !self.own.is_leaving() {
+            return None;
         }
-        plan
+        let others = self.rows().filter(|row| !row.is(keeper) && row.stays());
+        let able = others.clone().filter(|row| row.is_open() && row.can_take(keeper, self.catalogue));
+        let heir = able.min_by_key(|row| {
+            (!row.is_leaving(), !row.after.awaits_transfer(), row.after.set_holder() != keeper.holder)
+        });
+        // Somebody must go on accounting for a paper that its keeper forgets.
+        heir.or_else(|| others.filter(|_| !keeper.stays()).min_by_key(|row| !row.is_open()))
     }
 
-    /// Plans that one of the `open` cases accounts for an original that this one gives up in `after`. A case that has yet to send it
-    /// goes first. If the paper lies with none of them, it stays here, unless this case forgets it or goes back to the authority.
-    pub(super) fn plan_heir(&self, after: &Self, item: Item, open: &[&Self]) -> Plan {
-        let forgets = after.holder(item).is_none();
-        let is_unclaimed = matches!(after.root.life, Lifecycle::Archived { after: State::Unclaimed })
-            || after.state() == State::Unclaimed;
-        let (mut plan, this) = (Plan::new(), Holder::Case(self.id.to_string()));
-        let Some(holder) = self.holder(item) else { return plan };
-        let mut rows =
-            Vec::from_iter(open.iter().filter_map(|other| Some((*other, self.twin_of(item, other)?))));
-        rows.sort_by_key(|(other, _)| !other.awaits_transfer());
-        let referring = rows.iter().filter(|(other, twin)| other.holder(*twin).as_ref() == Some(&this));
-        if !matches!(holder, Holder::Centre | Holder::Authority) {
-            if forgets {
-                plan.extend(referring.filter_map(|(other, twin)| other.place(*twin, holder.clone())));
-            }
-            return plan;
-        }
-        let heir = rows.iter().find(|(other, _)| self.lies_with(&holder, other));
-        let Some((heir, twin)) = heir.or_else(|| {
-            referring.clone().next().filter(|_| forgets || is_unclaimed && holder == Holder::Centre)
-        }) else {
-            // The cases of a batch that were accepted one by one each list the paper as their own.
-            plan.extend(
-                rows.first().filter(|_| !forgets).and_then(|(other, twin)| other.place(*twin, this.clone())),
+    /// Returns true if this case has gone to its authority on paper, and that authority has not had the original since.
+    fn is_missed_by(&self, row: &Row<'a>) -> bool {
+        let mut same_authority = self.rows().filter(|one| one.has_authority_of(row, self.catalogue));
+        row.case.is_at_authority()
+            && !row.case.stays_in_office(row.item, self.catalogue)
+            && row.case.paper_sending().is_some_and(|sent| {
+                same_authority.all(|one| one.at_authority_until_ms() < Some(sent.stamp.at_ms))
+            })
+    }
+
+    fn plan(&self) -> Result<Plan, Refusal> {
+        let (own, news) = (&self.own, self.news());
+        let Some(known) = news.as_ref().or_else(|| self.best_informed()) else {
+            // The keeper was erased while this case had ended.
+            let is_reopened = !own.case.is_open() && own.is_open();
+            let is_dangling = is_reopened && matches!(own.holder, Holder::Case(_));
+            return Ok(Plan::from_iter(own.moved(Holder::Unknown, "", 0).filter(|_| is_dangling)));
+        };
+        // A service on the spot is accepted and handed out at once, so its own news says nothing about what it was given.
+        let given = self.best_informed().filter(|_| self.is_accepted_now()).map(|row| &row.holder);
+        if given.is_some_and(|holder| !matches!(holder, Holder::Centre | Holder::Authority))
+            && own.case.moved_from().is_some()
+        {
+            return conflict(
+                "По аннулированному делу оригиналы уже возвращены, утрачены или остались в ведомстве. Уберите их на шаге «Документы». Если их принесли снова, запишите в том деле «Поступили в МФЦ»",
+                "Some of the annulled case's originals are returned, lost or kept by the authority: leave them out, or record their arrival there",
             );
-            return plan;
-        };
-        let there = Holder::Case(heir.id.to_string());
-        plan.extend(heir.place(*twin, holder));
-        plan.extend(self.place(item, there.clone()).filter(|_| !forgets));
-        for (other, twin) in referring.filter(|(other, _)| other.id != heir.id) {
-            plan.extend(other.place(*twin, there.clone()));
         }
-        plan
+        // The applicant has brought the paper again for a later case of the batch.
+        if given.is_some_and(is_gone) && news.is_none() {
+            let open = self.others.iter().filter(|row| row.is_open());
+            return Ok(open.filter_map(|row| row.referring_to(own)).collect());
+        }
+        let heir = self.heir_of(known).filter(|_| news.is_none() && is_held(&known.holder));
+        let keeper = heir.unwrap_or(known);
+        let mut plan = Plan::from_iter(heir.and_then(|heir| {
+            let must_follow = known.holder == Holder::Centre && self.is_missed_by(heir);
+            heir.moved(known.holder.clone(), if must_follow { STILL_TO_SEND } else { "" }, 0)
+        }));
+        // A reference to a row that goes must be replaced even in an ended case. An erasure spares those of a paper that is gone.
+        let ends_references = !own.stays() && (own.after.erased.is_none() || is_held(&known.holder));
+        for row in self.rows().filter(|row| !row.is(keeper) && row.stays()) {
+            if row.is_open() || is_held(&row.holder) || ends_references && row.refers_to(own.case) {
+                plan.extend(if is_held(&known.holder) {
+                    row.referring_to(keeper)
+                } else {
+                    row.moved(known.holder.clone(), AS_IN_LINKED_CASE, 0)
+                });
+            }
+        }
+        Ok(plan)
     }
 
-    /// Returns true if this case has ended, and its original that lay in the centre is with the applicant in `after`.
-    fn returns_late(&self, after: &Self, item: Item) -> bool {
-        !self.is_open()
-            && self.holder(item) == Some(Holder::Centre)
-            && after.holder(item) == Some(Holder::Recipient)
+    /// Returns an open case that needs the paper which the changed case, after its end, gives back to the applicant.
+    fn needed_by(&self) -> impl Iterator<Item = &'a Case> {
+        let is_returned = !self.own.case.is_open()
+            && self.own.holder == Holder::Centre
+            && self.news().is_some_and(|row| row.holder == Holder::Recipient);
+        let referring =
+            self.others.iter().filter(move |row| is_returned && matches!(row.holder, Holder::Case(_)));
+        referring.filter(move |row| row.case.awaits_transfer() || self.is_missed_by(row)).map(|row| row.case)
     }
+}
 
-    /// Returns the new holder of a paper, if the other cases that list it must learn that. They need not while it only travels with
-    /// this case, or while a plan passes it here, which is when the caller has not `stated` the change.
-    fn news_of(&self, after: &Self, item: Item, is_stated: bool) -> Option<Holder> {
-        let (was, is) = self.holder(item).zip(after.holder(item)).filter(|(was, is)| was != is)?;
-        let is_news = is_gone(&was) || is_gone(&is) || is_stated && matches!(was, Holder::Case(_));
-        (is_news && item != Item::Result && !matches!(is, Holder::Case(_) | Holder::Unknown)).then_some(is)
+impl Case {
+    fn originals(&self) -> impl Iterator<Item = Item> {
+        self.documents().filter(|row| row.is_returnable()).map(|row| Item::Document(row.number))
     }
 
     /// Returns true if the change to `after` may concern an original that cases share.
     pub(super) fn moves_shared_original(&self, after: &Self) -> bool {
-        let is_reopened = !self.is_open() && after.is_open();
         self.has_linked_cases()
-            && self.papers().filter(|(item, _)| *item != Item::Result).any(|(item, _)| {
-                is_reopened || after.holder(item).is_none() || self.news_of(after, item, true).is_some()
-            })
+            && (self.is_open() != after.is_open()
+                || self.set_holder() != after.set_holder()
+                || self.originals().ne(after.originals())
+                || self.originals().any(|item| self.holder(item) != after.holder(item)))
     }
 
-    /// Returns false if no other case can share anything with this one.
-    pub fn has_linked_cases(&self) -> bool {
-        !self.root.details.batch.is_empty()
-            || self.is_annulled()
-            || self.moved_from().is_some()
-            || self.referred_cases().next().is_some()
-    }
-
-    /// Plans heirs for the originals that this case shares, and no longer lists in `after`.
-    pub(super) fn plan_unlisting(&self, after: &Self, linked: &[Self]) -> Plan {
-        let referring =
-            Vec::from_iter(linked.iter().filter(|other| other.is_open() && other.refers_to(self)));
-        let unlisted = self.papers().filter(|(item, _)| after.holder(*item).is_none());
-        unlisted.flat_map(|(item, _)| self.plan_heir(after, item, &referring)).collect()
-    }
-
-    /// Plans that the other cases agree with what `after` says about a shared original, whichever of them has accounted for it.
-    ///
-    /// If the paper has gone back or is lost, their rows say so too. Otherwise they refer to this case. An ended case changes only if
-    /// it had the paper, because a change starts its retention term again.
-    pub(super) fn plan_agreement(&self, after: &Self, linked: &[Self], is_stated: bool) -> Plan {
+    /// Plans that all cases agree on where this one's originals are once it has changed to `after`. `can_reach` says whether the
+    /// caller can work on a case, which a refusal may then send them to.
+    pub(super) fn plan_originals(
+        &self,
+        after: &Self,
+        linked: &[Self],
+        catalogue: Dated<'_>,
+        can_reach: impl Fn(&Self) -> bool,
+    ) -> Result<Plan, Refusal> {
         let mut plan = Plan::new();
-        for other in linked {
-            for (own, twin) in self.twins_in(other) {
-                let Some(holder) = self.news_of(after, own, is_stated) else { continue };
-                let has_paper = other.holder(twin).as_ref().is_some_and(is_held);
-                if (self.has_referred(own) || other.has_referred(twin)) && (has_paper || other.is_open()) {
-                    let there = if is_gone(&holder) { holder } else { Holder::Case(self.id.to_string()) };
-                    plan.extend(other.place(twin, there));
-                }
+        for paper in self.originals().filter_map(|item| Paper::of(self, after, item, linked, catalogue)) {
+            if let Some(other) = paper.needed_by().find(|other| can_reach(other)) {
+                let number = other.root.number.map(|number| number.to_string()).unwrap_or_default();
+                let (mark, act) = if other.is_at_authority() {
+                    ("Переданы в ведомство", "its sending to the authority")
+                } else {
+                    ("Поступили в МФЦ", "its arrival")
+                };
+                return conflict(
+                    &format!(
+                        "Один из этих оригиналов нужен делу {number}. Отметьте в нём «{mark}», и оригинал перейдёт туда"
+                    ),
+                    &format!(
+                        "Case {number} needs one of these originals: record {act} there, and it passes to that case"
+                    ),
+                );
             }
-        }
-        plan
-    }
-
-    /// Plans that a case which opens again learns what has happened to its shared originals since its end.
-    pub(super) fn plan_reopening(&self, after: &Self, linked: &[Self]) -> Plan {
-        let mut plan = Plan::new();
-        // A paper that the reopening itself moves is this case's own news.
-        let unmoved = self.papers().filter(|(item, holder)| after.holder(*item).as_ref() == Some(holder));
-        for (item, holder) in
-            unmoved.filter(|(_, holder)| is_gone(holder) || matches!(holder, Holder::Case(_)))
-        {
-            let rows = Vec::from_iter(linked.iter().filter_map(|other| {
-                let twin = self
-                    .twin_of(item, other)
-                    .filter(|twin| self.has_referred(item) || other.has_referred(*twin))?;
-                Some((other, other.holder(twin)?))
-            }));
-            let keeper = rows.iter().find(|(_, theirs)| is_held(theirs));
-            let place = match keeper {
-                Some((other, _)) => Some(Holder::Case(other.id.to_string())),
-                None if is_gone(&holder) => None,
-                None => rows.into_iter().map(|(_, theirs)| theirs).find(is_gone),
-            };
-            plan.extend(place.and_then(|to| self.place(item, to)));
-        }
-        plan
-    }
-
-    /// Refuses to return an original that has come back after this case's end, while another case has yet to send it.
-    pub(super) fn expect_unneeded(&self, after: &Self, other: &Self) -> Result<(), Refusal> {
-        let is_needed = |(own, twin): (Item, Item)| {
-            self.returns_late(after, own) && matches!(other.holder(twin), Some(Holder::Case(_)))
-        };
-        if !other.awaits_transfer() || !self.twins_in(other).into_iter().any(is_needed) {
-            return Ok(());
-        }
-        let number = other.root.number.map(|number| number.to_string()).unwrap_or_default();
-        conflict(
-            &format!(
-                "Один из этих оригиналов нужен делу {number}. Отметьте в нём «Поступили в МФЦ», и оригинал перейдёт туда"
-            ),
-            &format!(
-                "Case {number} needs one of these originals: record its arrival there, and it passes to that case"
-            ),
-        )
-    }
-
-    /// Plans that a draft which is accepted takes the originals of the annulled case that it continues.
-    pub(super) fn plan_taking_originals(&self, linked: &[Self]) -> Result<Plan, Refusal> {
-        let Some(old) = linked.iter().find(|old| Some(old.id()) == self.moved_from()) else {
-            return Ok(Plan::new());
-        };
-        let twins = old.twins_in(self);
-        if twins.iter().any(|(own, _)| old.last_move(*own).is_some_and(|last| is_gone(&last.to))) {
-            return conflict(
-                "По аннулированному делу оригиналы уже возвращены или утрачены. Уберите их на шаге «Документы». Если их принесли снова, запишите в том деле «Поступили в МФЦ»",
-                "The annulled case has returned or lost some of these originals: leave them out, or record their arrival there",
-            );
-        }
-        let mut plan = old.pass_originals(self);
-        // The annulled case may have passed an original on to the rest of its batch.
-        for (own, twin) in twins {
-            if let Some(Holder::Case(id)) =
-                old.holder(own).filter(|holder| *holder != Holder::Case(self.id.to_string()))
-            {
-                plan.extend(self.place(twin, Holder::Case(id)));
-            }
+            plan.extend(paper.plan()?);
         }
         Ok(plan)
+    }
+
+    fn rows_with<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = (Row<'a>, Row<'a>)> {
+        let pairs = self.twins_in(other, None).into_iter();
+        pairs.filter_map(|(own, twin)| Row::of(self, own).zip(Row::of(other, twin)))
+    }
+
+    /// Plans that a draft which is accepted together with this one refers to it for their originals.
+    pub(super) fn plan_keeping_for(&self, draft: &Self) -> Plan {
+        self.rows_with(draft).filter_map(|(own, twin)| twin.referring_to(&own)).collect()
+    }
+
+    /// Plans that another case, which is handed out together with this one, takes over the originals that lie at the desk.
+    pub(super) fn pass_originals(&self, to: &Self) -> Plan {
+        let at_desk =
+            self.rows_with(to).filter(|(own, twin)| own.holder == Holder::Centre && twin.lies_beside(own));
+        at_desk
+            .flat_map(|(own, twin)| [twin.moved(Holder::Centre, "", 0), own.referring_to(&twin)])
+            .flatten()
+            .collect()
     }
 }

@@ -93,11 +93,7 @@ impl Case {
                 plan.extend(self.plan_copies(other, &step, ticks.is_some())?);
             } else if other.state() == State::Draft {
                 if step == Step::Accept {
-                    plan.extend(
-                        self.twins_in(other)
-                            .into_iter()
-                            .filter_map(|(_, twin)| other.place(twin, Holder::Case(self.id.to_string()))),
-                    );
+                    plan.extend(self.plan_keeping_for(other));
                 }
                 plan.push(other.order(Command::Advance { step: step.clone() }));
             }
@@ -176,25 +172,14 @@ impl Case {
         ]
     }
 
-    /// Plans that the next case of a batch takes over the notices of this one, which has ended in `after`. It takes the originals too,
-    /// unless a clerk has said at the desk what happens to them.
-    pub(super) fn plan_leaving(&self, after: &Self, linked: &[Self]) -> Plan {
-        let open = Vec::from_iter(linked.iter().filter(|one| one.is_open()));
-        let twin = open.iter().find(|one| one.applicants == self.applicants);
-        let Some(next) = twin.or(open.first()) else {
-            return Plan::new();
-        };
-        let is_erased = after.erased.is_some();
-        let is_at_desk = !is_erased
-            && after.steps().last().is_some_and(|last| last.step.kind().hands_out() && !last.is_download());
-        let passed = self.papers().filter(|_| !is_at_desk);
-        let mut plan = Plan::from_iter(passed.flat_map(|(item, _)| self.plan_heir(after, item, &open)));
-        if self.restrictions().last_withdrawal_ms().is_none()
-            && (twin.is_some() || self.shares_batch_with(next))
-        {
-            plan.extend(self.plan_notices(next));
+    /// Plans that the next case of a batch takes over the notices of this one, which ends.
+    pub(super) fn plan_leaving(&self, linked: &[Self]) -> Plan {
+        let mut open = linked.iter().filter(|one| one.is_open() && self.is_linked_to(one));
+        let twin = open.clone().find(|one| one.applicants == self.applicants);
+        match twin.or_else(|| open.find(|one| self.shares_batch_with(one))) {
+            Some(next) if self.restrictions().last_withdrawal_ms().is_none() => self.plan_notices(next),
+            _ => Plan::new(),
         }
-        plan
     }
 
     /// Plans that another case takes over this one's choices of notices, unless it has others of its own.
@@ -216,11 +201,14 @@ impl Case {
             let party = named.map_or(Some(0), |own| in_next(&own).map(|one| one.id));
             passed.extend(party.map(|party| Addresses { party, ..choice.to.clone() }));
         }
-        let known = Vec::from_iter(next.choices().into_iter().map(|choice| &choice.to));
-        if !known.iter().all(|own| passed.contains(own)) {
+        // A case that has ended before has passed on a choice then, which a later one replaces.
+        let has_ended_before = self.revoked_steps().any(|record| record.to.is_over());
+        let latest_ms = self.choices().iter().map(|choice| choice.at_ms).max().filter(|_| has_ended_before);
+        let known = next.choices();
+        if !known.iter().all(|own| passed.contains(&own.to) || Some(own.at_ms) < latest_ms) {
             return Plan::new();
         }
-        passed.retain(|one| !known.contains(&one));
+        passed.retain(|one| known.iter().all(|own| own.to != *one));
         passed.into_iter().map(|to| next.order(Command::ChooseNotices(Box::new(to)))).collect()
     }
 

@@ -17,7 +17,7 @@ pub trait Cases {
 
     /// Returns the case, which is empty if it does not exist.
     fn case(&self, id: &str) -> Result<Case, Self::Error>;
-    /// Returns the other cases of the batch, those that share an original with this one, and the case that it continues.
+    /// Returns the cases for which [`Case::is_linked_to`] holds.
     fn linked(&self, case: &Case) -> Result<Vec<Case>, Self::Error>;
     fn claimants(&self, case: &Case) -> Result<Claimants, Self::Error>;
 }
@@ -68,6 +68,10 @@ impl Command {
         )
     }
 
+    fn moves_papers(&self) -> bool {
+        matches!(self, Self::Ledger(own) if matches!(**own, Ledger::Move { .. }))
+    }
+
     /// Returns true for the commands that a change implies in other cases.
     pub(crate) fn is_follow_up(&self) -> bool {
         match self {
@@ -107,12 +111,15 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
         let mut orders = Vec::new();
         let count = plan.len();
         for (n, (id, command)) in (1..).zip(plan) {
-            let own = Order { case: id, command, by_node: false };
+            let own = Order { case: id, command: self.at_level(command), by_node: false };
             let before = self.copy(&own.case)?;
             let mut after = self
                 .tried(&before, &own)
                 .map_err(|refusal| Stop::Refused { case: Box::new(before.clone()), refusal })?;
-            let follow_ups = self.follow_ups(&before, &after, n == count)?;
+            // A plan's own moves of a shared original agree only once all of them are made.
+            let is_halfway = n < count && own.command.moves_papers();
+            let implied = if is_halfway { Plan::new() } else { self.implied(&before, &after)? };
+            let follow_ups = self.follow_ups(implied, &before, &after)?;
             if !follow_ups.is_empty() {
                 orders.extend(follow_ups);
                 after = self.tried(&self.copy(&own.case)?, &own).map_err(Stop::Forbidden)?;
@@ -123,8 +130,8 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
         Ok(orders)
     }
 
-    /// Returns what must happen in other cases when a register of unclaimed results ends its own, which it does by messages. It is
-    /// nothing if the register refuses `hand_over`, or without one if the caller may not print it.
+    /// Returns what must happen first in other cases, because a register moves its own by messages. Those on a register of unclaimed
+    /// results end, and those on any other must agree on who has their originals. It is nothing if the register refuses `hand_over`, or without one if the caller may not print it.
     pub fn before_register(
         &mut self,
         register: &Transfer,
@@ -139,8 +146,17 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
             None => access::officer_of(&context, register.office()),
         };
         // Ignored: the register itself gives its refusal.
-        if allowed.is_err() || register.head().purpose != Purpose::Unclaimed {
+        if allowed.is_err() {
             return Ok(Vec::new());
+        }
+        let mut orders = Vec::new();
+        if register.head().purpose != Purpose::Unclaimed {
+            for line in register.lines().into_iter().filter(|_| hand_over.is_none()) {
+                let case = self.copy(&line.case)?;
+                let plan = self.plan_originals(&case, &case, &self.linked(&case)?)?;
+                orders.extend(self.follow_ups(plan, &case, &case)?);
+            }
+            return Ok(orders);
         }
         // All of them end first, so that none inherits from another.
         let mut changes = Vec::new();
@@ -151,22 +167,22 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
             self.copies.insert(line.case.clone(), ended.clone());
             changes.push((before, ended));
         }
-        let mut orders = Vec::new();
         for (before, ended) in changes {
-            orders.extend(self.follow_ups(&before, &ended, false)?);
+            orders.extend(self.follow_ups(self.implied(&before, &ended)?, &before, &ended)?);
         }
         Ok(orders)
     }
 
-    /// Tries what the change from `before` to `after` requires first on the other cases, and returns that.
-    fn follow_ups(
-        &mut self,
-        before: &Case,
-        after: &Case,
-        is_stated: bool,
-    ) -> Result<Vec<Order>, Stop<C::Error>> {
+    /// Tries the `plan` that the change from `before` to `after` requires first, and returns its orders.
+    fn follow_ups(&mut self, plan: Plan, before: &Case, after: &Case) -> Result<Vec<Order>, Stop<C::Error>> {
         let mut orders = Vec::new();
-        for (id, command) in self.implied(before, after, is_stated)? {
+        for (id, command) in plan {
+            let command = self.at_level(command);
+            // A change would start the retention term again. If the erasure fails, the verdict keeps money from counting twice.
+            let is_erased = after.erased.is_some() && id == before.id();
+            if is_erased || !level::allows(self.context.level, command.row().level) {
+                continue;
+            }
             let other = self.copy(&id)?;
             let order = Order { by_node: !self.works_on(&other) || other.is_blocked(), case: id, command };
             let tried = self.tried(&other, &order);
@@ -192,8 +208,8 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
         self.copies.get(id).cloned().map_or_else(|| self.cases.case(id).map_err(Stop::Unread), Ok)
     }
 
-    /// Returns what the change from `before` to `after` requires first. `is_stated` is false for a plan's earlier commands.
-    fn implied(&self, before: &Case, after: &Case, is_stated: bool) -> Result<Plan, Stop<C::Error>> {
+    /// Returns what the change from `before` to `after` requires first.
+    fn implied(&self, before: &Case, after: &Case) -> Result<Plan, Stop<C::Error>> {
         // An outside system learns nothing about other cases. Its report is disputed instead.
         if self.is_staff() && before.payments() != after.payments() {
             let others = self.current(self.cases.claimants(after).map_err(Stop::Unread)?.cases);
@@ -212,42 +228,57 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
         if !has_ended && !is_accepted && !has_new_parties && !before.moves_shared_original(after) {
             return Ok(Plan::new());
         }
-        let mut linked = self.current(self.cases.linked(before).map_err(Stop::Unread)?);
-        linked.retain(|other| !self.is_offline || !other.is_annulled());
-        if !level::allows(self.context.level, level::CLAIMS) {
-            linked.retain(|other| self.works_on(other) && !other.is_blocked() && !before.is_blocked());
-        }
+        let linked = self.linked(before)?;
         let is_strangers =
             linked.iter().any(|old| Some(old.id()) == before.moved_from() && !old.shares_party_with(after));
-        let mut plan = if is_accepted {
-            before.plan_taking_originals(&linked).map_err(Stop::Forbidden)?
-        } else if !was_draft && has_ended {
-            before.plan_leaving(after, &linked)
-        } else if !was_draft {
-            // The refusal sends the clerk to the other case, so they must be able to work on it.
-            for other in linked.iter().filter(|other| self.works_on(other) && !other.is_blocked()) {
-                before.expect_unneeded(after, other).map_err(Stop::Forbidden)?;
-            }
-            if !before.is_open() && after.is_open() {
-                before.plan_reopening(after, &linked)
-            } else {
-                Plan::new()
-            }
-        } else if has_ended || is_strangers {
-            before.plan_giving_back(&linked)
-        } else {
-            Plan::new()
-        };
-        if !was_draft {
-            plan.extend(before.plan_agreement(after, &linked, is_stated));
+        let mut plan = Plan::new();
+        if !was_draft || is_accepted || has_ended {
+            plan.extend(self.plan_originals(before, after, &linked)?);
         }
-        if !was_draft && !is_erased {
-            plan.extend(before.plan_unlisting(after, &linked));
+        if !was_draft && has_ended {
+            plan.extend(before.plan_leaving(&linked));
         }
-        // A change would start the retention term again. If the erasure fails, the verdict keeps money from counting twice.
-        plan.retain(|(id, _)| !is_erased || id != before.id());
-        plan.retain(|(_, command)| level::allows(self.context.level, command.row().level));
+        if was_draft && !is_accepted && (has_ended || is_strangers) {
+            plan.extend(before.plan_giving_back(&linked));
+        }
         Ok(plan)
+    }
+
+    fn plan_originals(&self, before: &Case, after: &Case, linked: &[Case]) -> Result<Plan, Stop<C::Error>> {
+        let can_reach = |other: &Case| self.works_on(other) && !other.is_blocked();
+        before.plan_originals(after, linked, self.context.dated(), can_reach).map_err(Stop::Forbidden)
+    }
+
+    /// Returns the cases that a change of this one may concern. A move to another service links two batches, so the search goes on
+    /// from both of its ends, and from each case that another refers to.
+    fn linked(&self, case: &Case) -> Result<Vec<Case>, Stop<C::Error>> {
+        let (mut found, mut next) = (vec![case.clone()], 0);
+        while let Some(from) = found.get(next) {
+            let is_named = found.iter().any(|one| one.linked_ids().any(|id| id == from.id()));
+            if next == 0 || is_named || from.is_annulled() || from.moved_from().is_some() {
+                let mut further = self.cases.linked(from).map_err(Stop::Unread)?;
+                further.retain(|one| found.iter().all(|known| known.id != one.id));
+                found.extend(self.current(further));
+            }
+            next += 1;
+        }
+        let mut linked = found.split_off(1);
+        linked.retain(|other| !self.is_offline || !other.is_annulled());
+        if !level::allows(self.context.level, level::CLAIMS) {
+            linked.retain(|other| self.works_on(other) && !other.is_blocked() && !case.is_blocked());
+        }
+        Ok(linked)
+    }
+
+    /// Leaves out what the cluster's feature level cannot store.
+    fn at_level(&self, mut command: Command) -> Command {
+        if let Command::Ledger(own) = &mut command
+            && let Ledger::Move { twin, .. } = &mut **own
+            && !level::allows(self.context.level, level::CLAIMS)
+        {
+            *twin = 0;
+        }
+        command
     }
 
     /// Replaces stored cases by their copies.

@@ -90,7 +90,7 @@ impl Case {
                 && self.awaits_transfer()
                 && matches!(
                     self.holder(Item::Document(document.number)),
-                    Some(Holder::Recipient | Holder::Lost)
+                    Some(Holder::Recipient | Holder::Lost | Holder::Unknown)
                 )
         };
         let is_held = |document: &Document| {

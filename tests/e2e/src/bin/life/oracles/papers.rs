@@ -15,7 +15,7 @@ fn leads_to_paper(id: &str, cases: &[v1::Case], hops: usize) -> bool {
         return true;
     };
     originals(case).any(|paper| match paper.holder() {
-        PaperHolder::Centre | PaperHolder::Authority | PaperHolder::Kept => true,
+        PaperHolder::Centre | PaperHolder::Courier | PaperHolder::Authority | PaperHolder::Kept => true,
         PaperHolder::Case => hops > 0 && leads_to_paper(&paper.held_by, cases, hops - 1),
         _ => false,
     })
