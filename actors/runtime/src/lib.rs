@@ -19,7 +19,7 @@
 //! - `gateway`: the entry point for calls. `attempts`: its pure retry logic.
 //! - `query`: reads, with one file for each feature. `erasure`: erased records, and the redaction of the journal.
 //! - `personal`: the search, export and erasure of one person's data.
-//! - `runtime`: assembles all of the above.
+//! - `runtime`: assembles all of the above. `solo`: runs the cells without it, in virtual time.
 //!
 //! The cores are pure, so the simulator runs the production code in virtual time.
 
@@ -54,6 +54,7 @@ pub mod runtime;
 mod settings;
 pub mod shard;
 mod shell;
+pub mod solo;
 pub mod sys;
 pub mod timers;
 pub mod work;
