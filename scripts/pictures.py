@@ -28,8 +28,6 @@ DESKTOP, PHONE = 1280, 390
 ENTER, CTRL_ENTER = "\ue007", "\ue009\ue007"
 OFFICE, CLERK, HEAD, PASSWORD = "tikhaya", "lipova", "sosnin", "okno-okno-okno"
 SERVICE = "rosreestr.rights"
-# The other cases of the day, for the report: the service, and how many are accepted and issued.
-OTHER_CASES = [("mvd.residence", 6, 3), ("rosreestr.extract", 4, 2), (SERVICE, 2, 1)]
 
 
 class Failure(Exception):
@@ -268,17 +266,6 @@ def casework(demo: Demo, page: Browser, number: str) -> None:
     page.shoot("handing-out", 690)
 
 
-def other_cases(demo: Demo) -> None:
-    name = "Посетителев Пример Вымыслович"
-    person = ["--person", name, "--snils", "999-000-000 14", "--birth-date", "1980-02-29"]
-    later = [["send-to-authority"], ["receive-result", "--reference", "00-0002"], ["make-ready"], ["issue", "--to", name]]
-    for service, accepted, issued in OTHER_CASES:
-        for index in range(accepted):
-            case = demo.ctl("case", "open", "--office", OFFICE, "--service", service, *person)["case_id"]
-            for step in [["accept"], *(later if index < issued else [])]:
-                demo.ctl("case", "advance", case, *step)
-
-
 def report(page: Browser) -> None:
     page.sign_in(HEAD)
     page.go("/head/reports/cases")
@@ -310,7 +297,6 @@ def main(programs: Path) -> None:
     print(f"If a step fails, the logs and the last page stay in {folder}.", flush=True)
     with ExitStack() as stack:
         demo = Demo(programs, folder / "demo", stack)
-        other_cases(demo)
         page = Browser(demo.nodes[0]["pages"], folder, stack)
         visitor(demo, page)
         report(page)

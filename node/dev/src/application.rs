@@ -6,23 +6,19 @@ use crate::{
     terminal::{Terminal, tr},
 };
 use anyhow::{Context, Result, anyhow};
-use okno_application::{Answers, Form};
+use okno_application::Form;
 use okno_client::v1 as proto;
 
 /// Returns answers to the service's form in JSON: the visitor's own where they fit, and made-up ones elsewhere.
 pub async fn example(officer: &DemoClient, service: &str) -> Result<String> {
-    Ok(filled(officer, service, &fixtures::visitor_answers()).await?.1)
-}
-
-/// Returns a service and answers to its form in JSON: those of `own` that fit, and made-up ones elsewhere.
-pub async fn filled(officer: &DemoClient, service: &str, own: &Answers) -> Result<(proto::Service, String)> {
+    let own = &fixtures::visitor_answers();
     let request = proto::GetServiceRequest { code: service.into(), with_form: true, ..Default::default() };
     let found = officer.read(request).await.context("reading the application form")?;
     let form = parse_form(&found.form_json)?;
     let mut answers = okno_application::example(&form);
     let fitting = okno_application::prefill(&form, &|_| None, own);
     answers.extend(fitting.into_iter().filter(|(name, _)| own.contains_key(name)));
-    Ok((found.service.unwrap_or_default(), serde_json::Value::Object(answers).to_string()))
+    Ok(serde_json::Value::Object(answers).to_string())
 }
 
 pub async fn show(terminal: &Terminal, officer: &DemoClient, case: &str) -> Result<()> {

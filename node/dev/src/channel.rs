@@ -7,6 +7,7 @@ use crate::{
     cluster::DevCluster,
     fixtures,
     ledger::Ledger,
+    mail,
     prepare::{DevFile, NodeEntry},
     terminal::{Terminal, tr},
 };
@@ -25,7 +26,7 @@ use tokio_util::sync::CancellationToken;
 /// The code of the demo channel. `CONNECTOR` below is the id in the development cluster's connector
 /// certificate.
 pub const CHANNEL: &str = "register";
-const CONNECTOR: &str = "smev";
+pub const CONNECTOR: &str = "smev";
 const REQUEST_CODE: &str = "register-extract";
 const REQUEST: &str = "<Запрос><Предмет>сведения из реестра</Предмет></Запрос>";
 const RESPONSE: &str = "<Ответ><Сведения>подтверждены</Сведения></Ответ>";
@@ -63,8 +64,9 @@ requests = [{{ channel = "{CHANNEL}", kind = "extract" }}]
     )
 }
 
-/// Installs the module that defines the demo channel.
+/// Installs the modules that define the demo channel and the demo's mail.
 pub async fn install(admin: &DemoClient, service: &str, terminal: &Terminal) -> Result<()> {
+    admin.install_module("trial-mail.toml", mail::module()).await.context("installing the mail's module")?;
     let version =
         admin.install_module("register.toml", module(service)).await.context("installing a module")?;
     terminal.detail(&tr!(
@@ -126,7 +128,10 @@ pub async fn run_connector(directory: &Path) -> Result<()> {
         terminate.recv().await;
         told.cancel();
     });
-    okno_connectors::run(client, Setup::new(CHANNEL, "okno dev"), FailOnce, stop).await;
+    tokio::join!(
+        okno_connectors::run(client.clone(), Setup::new(CHANNEL, "okno dev"), FailOnce, stop.clone()),
+        okno_connectors::run(client, Setup::new(mail::CHANNEL, "okno dev"), mail::Discard, stop),
+    );
     Ok(())
 }
 

@@ -96,22 +96,6 @@ impl DemoClient {
         Ok(response.case_id)
     }
 
-    /// Submits an application, and returns its case's id.
-    pub async fn submit(
-        &self,
-        ledger: &Ledger,
-        request: proto::SubmitApplicationRequest,
-    ) -> Result<String, CallError> {
-        let response = self.write(ledger, request.clone()).await?;
-        if request.case_id.is_empty() {
-            ledger.case_opened(&response.case_id, &request.application.unwrap_or_default().office);
-        }
-        for (document, number) in request.documents.into_iter().zip(response.document_numbers) {
-            ledger.document_added(&response.case_id, &document.entry.unwrap_or_default().reference, number);
-        }
-        Ok(response.case_id)
-    }
-
     pub async fn add_document(
         &self,
         ledger: &Ledger,
@@ -389,12 +373,7 @@ impl DemoClient {
     // ---- Catalogue and directory ----
 
     pub async fn load_catalogue(&self) -> Result<proto::LoadCatalogueResponse, CallError> {
-        let mut files = okno_ops::embedded::catalogue_files();
-        fixtures::add_payees(&mut files);
-        okno_client::trial_calendars::extend(
-            &mut files,
-            jiff::Timestamp::now().to_zoned_datetime(jiff::tz::TimeZone::UTC).year(),
-        );
+        let files = fixtures::catalogue();
         self.read(proto::LoadCatalogueRequest { meta: None, files, confirm: false }).await
     }
 
@@ -413,7 +392,7 @@ impl DemoClient {
         for window in fixtures::windows() {
             self.read(proto::PutWindowRequest { meta: None, window: Some(window) }).await?;
         }
-        for person in fixtures::people().into_iter().chain(fixtures::further_people()) {
+        for person in fixtures::people() {
             self.read(proto::PutPersonRequest { meta: None, person: Some(person) }).await?;
         }
         Ok(())

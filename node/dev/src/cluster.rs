@@ -28,6 +28,8 @@ const LOG_TAIL_LINES: usize = 15;
 
 pub struct DevCluster {
     pub file: DevFile,
+    /// True if this run has created the directory.
+    pub is_new: bool,
     nodes: BTreeMap<u64, NodeProcess>,
     /// An administrator's client for any node. `admin_at` has one client per node.
     admin: DemoClient,
@@ -37,11 +39,8 @@ pub struct DevCluster {
 impl DevCluster {
     /// Opens the development cluster in `directory`, or creates one. No node is started yet.
     pub fn open(directory: &Path, nodes: u64) -> Result<Self> {
-        let file = if prepare::is_prepared(directory) {
-            DevFile::read(directory)?
-        } else {
-            prepare::prepare(directory, nodes, None)?
-        };
+        let is_new = !prepare::is_prepared(directory);
+        let file = if is_new { prepare::prepare(directory, nodes, None)? } else { DevFile::read(directory)? };
         let binary = std::env::current_exe().context("finding this program's own file")?;
         let processes = file
             .nodes
@@ -54,7 +53,7 @@ impl DevCluster {
             .iter()
             .map(|node| Ok((node.id, DemoClient::at(&file, node.id, "admin", "dev")?)))
             .collect::<Result<_>>()?;
-        Ok(Self { file, nodes: processes, admin, admin_at })
+        Ok(Self { file, is_new, nodes: processes, admin, admin_at })
     }
 
     pub fn node_ids(&self) -> Vec<u64> {
@@ -153,8 +152,8 @@ impl DevCluster {
         self.admin_at[&node].digests().await
     }
 
-    /// Waits until all started nodes are serving and agree on the leader. Returns the leader's id and term.
-    pub async fn wait_ready(&mut self) -> Result<(u64, u64)> {
+    /// Waits until all started nodes are serving and agree on the leader. Returns the leader's id.
+    pub async fn wait_ready(&mut self) -> Result<u64> {
         let deadline = Instant::now() + READY_TIMEOUT;
         loop {
             self.check_running()?;
@@ -172,7 +171,7 @@ impl DevCluster {
                 && let Some(first) = views.first()
                 && views.iter().all(|view| view == first)
             {
-                return Ok(*first);
+                return Ok(first.0);
             }
             if Instant::now() > deadline {
                 let states: Vec<String> = seen

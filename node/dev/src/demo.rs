@@ -8,21 +8,11 @@ use crate::{
 };
 use anyhow::{Context, Result};
 use okno_client::{Client, OnBehalf, v1 as proto};
-use okno_text::{Language, Role};
+use okno_text::Language;
 use proto::AccountKind;
 
 /// The password of all demo accounts. A development cluster listens only on the loopback address.
 pub const PASSWORD: &str = "okno-okno-okno";
-pub const PEOPLE: [(&str, Role); 8] = [
-    (fixtures::STORY_OFFICER, Role::Officer),
-    (fixtures::HEAD, Role::Head),
-    (fixtures::ADMINISTRATOR, Role::Administrator),
-    (fixtures::SECURITY_OFFICER, Role::Security),
-    (fixtures::DIRECTOR, Role::Director),
-    (fixtures::COURIER, Role::Courier),
-    (fixtures::CALL_OPERATOR, Role::CallOperator),
-    (fixtures::AUTHORITY_CLERK, Role::Authority),
-];
 
 /// Makes the nodes serve the site that `make manual` builds beside the programs' folder, unless a package has
 /// installed them.
@@ -38,8 +28,15 @@ pub async fn open(cluster: &DevCluster, l: Language) -> Result<String> {
     let admin = cluster.client("admin", "dev")?.into_client();
     let pages = cluster.client("web", "pages")?.into_client();
     let home = cluster.file.nodes.first().context("no nodes")?.pages.clone();
-    for (id, _) in PEOPLE {
-        create_account(&admin, &pages, id).await.with_context(|| format!("opening the account of {id}"))?;
+    // A change of the first password takes three more hashes, so the new officers have yet to make it.
+    let newcomers = Vec::from_iter((fixtures::VETERANS..fixtures::WRITERS).map(fixtures::writer_officer));
+    for person in fixtures::people() {
+        let id = &person.person_id;
+        let created = match newcomers.contains(id) {
+            true => put_account(&admin, AccountKind::Operator, id, PASSWORD).await,
+            false => create_account(&admin, &pages, id).await,
+        };
+        created.with_context(|| format!("opening the account of {id}"))?;
     }
     crate::samples::fill(&admin).await.context("putting in examples of registers and guides")?;
     Entrance { admin, pages, home, l }.serve().await

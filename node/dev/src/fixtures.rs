@@ -1,20 +1,51 @@
 //! The sample data of a development cluster: two offices with their windows, officers and visitors. Every
 //! person is obviously fictional. Every number has valid check digits, so validation needs no exceptions.
 
+use crate::residents::Resident;
 use okno_client::v1 as proto;
 
 /// The name of every development cluster, as it appears in certificates.
 pub const CLUSTER: &str = "dev";
+
+/// The region of both offices, and its offset from UTC.
+pub const REGION: &str = "42";
+pub const OFFSET_MINUTES: i32 = 7 * 60;
 
 /// The office where the narrated visit takes place.
 pub const STORY_OFFICE: &str = "tikhaya";
 /// The office where the background clients work, so that they do not take the narrated visitor's turn.
 pub const BUSY_OFFICE: &str = "rechnaya";
 /// The number of background clients.
-pub const WRITERS: usize = 16;
+pub const WRITERS: usize = WRITER_NAMES.len();
+/// So many of the background clients' officers have worked in the past. The others are new.
+pub const VETERANS: usize = 3;
+/// The officers as whom the background clients work.
+const WRITER_NAMES: [&str; 16] = [
+    "Вишнёва Алиса Примеровна",
+    "Грабов Тимофей Примерович",
+    "Ёлкина Марина Примеровна",
+    "Жасминов Лев Примерович",
+    "Калинина Дина Примеровна",
+    "Каштанов Егор Примерович",
+    "Лаврова Юлия Примеровна",
+    "Можжевелов Яков Примерович",
+    "Ольхова Таисия Примеровна",
+    "Осинин Марк Примерович",
+    "Пихтина Лариса Примеровна",
+    "Платанов Савва Примерович",
+    "Сиренева Элла Примеровна",
+    "Тополев Денис Примерович",
+    "Черёмухина Ника Примеровна",
+    "Яблонев Антон Примерович",
+];
 /// The officer who serves the narrated visitor.
 pub const STORY_OFFICER: &str = "lipova";
 pub const STORY_WINDOW: &str = "3";
+/// The other officers of `STORY_OFFICE`.
+pub const COLLEAGUES: [Colleague; 2] = [
+    Colleague { id: "orekhov", name: "Орехов Вадим Примерович", window: "4" },
+    Colleague { id: "ryabinina", name: "Рябинина Кира Примеровна", window: "5" },
+];
 /// The head of `STORY_OFFICE`.
 pub const HEAD: &str = "sosnin";
 /// The administrator who manages staff, offices and devices.
@@ -37,8 +68,23 @@ pub const PAYMENT: &str = "0000001";
 /// The staff's СНИЛС, which requests to ЕСИА need. They are those of the signer's trial certificates.
 pub const STAFF_SNILS: [(&str, &str); 2] = [(STORY_OFFICER, "11223344595"), (HEAD, "12345678964")];
 
+pub struct Colleague {
+    pub id: &'static str,
+    pub name: &'static str,
+    pub window: &'static str,
+}
+
+/// Returns the shipped catalogue, with payees, and with calendars up to next year.
+pub fn catalogue() -> Vec<proto::CatalogueFile> {
+    let mut files = okno_ops::embedded::catalogue_files();
+    add_payees(&mut files);
+    let year = jiff::Timestamp::now().to_zoned_datetime(jiff::tz::TimeZone::UTC).year();
+    okno_client::trial_calendars::extend(&mut files, year);
+    files
+}
+
 /// Gives every fee bank details to which nobody can pay, so that payment slips print.
-pub fn add_payees(files: &mut [proto::CatalogueFile]) {
+fn add_payees(files: &mut [proto::CatalogueFile]) {
     const FEE: &str = "\n[service.fee]\n";
     const PAYEE: &str = r#"payee.name = "Вымышленное казначейство (образец, не для оплаты)"
 payee.inn = "0000000018"
@@ -73,6 +119,7 @@ pub fn identities() -> Vec<(&'static str, String)> {
         ("telephone", "centre".into()),
         ("office", STORY_OFFICE.into()),
     ];
+    all.extend(COLLEAGUES.map(|own| ("operator", own.id.into())));
     all.extend((0..WRITERS).map(|n| ("operator", writer_officer(n))));
     all
 }
@@ -82,9 +129,9 @@ pub fn offices() -> Vec<proto::Office> {
         code: code.into(),
         name: name.into(),
         address: address.into(),
-        region: "42".into(),
+        region: REGION.into(),
         time_zone: "Asia/Novokuznetsk".into(),
-        utc_offset_minutes: 7 * 60,
+        utc_offset_minutes: OFFSET_MINUTES,
         kiosks: vec![kiosk.into()],
         priority_categories: Vec::new(),
         boards: None,
@@ -102,78 +149,55 @@ pub fn windows() -> Vec<proto::Window> {
         office: office.into(),
         number: number.to_string(),
         ticket_groups: Vec::new(),
-        // Each window of this office has a workstation, so that users can try the pages beside the narrated
+        // The first windows of this office have workstations, so that users can try the pages beside the narrated
         // visit.
         workstation: if office == STORY_OFFICE { format!("ws-{office}-{number}") } else { String::new() },
         scanner: None,
     };
     let story = (1..=3).map(|number| window(STORY_OFFICE, number));
+    let colleagues = COLLEAGUES.map(|own| proto::Window {
+        office: STORY_OFFICE.into(),
+        number: own.window.into(),
+        ..Default::default()
+    });
     // Each background client needs its own window, because a window holds one called ticket at a time.
     let busy = (1..=WRITERS).map(|number| window(BUSY_OFFICE, number));
-    story.chain(busy).collect()
+    story.chain(colleagues).chain(busy).collect()
 }
 
 pub fn people() -> Vec<proto::OfficePerson> {
-    let mut all = vec![proto::OfficePerson {
-        person_id: STORY_OFFICER.into(),
-        name: "Липова Вера Примеровна".into(),
-        role: "officer".into(),
-        // She works in both offices, so that her certificate can be used with oknoctl anywhere.
-        offices: vec![STORY_OFFICE.into(), BUSY_OFFICE.into()],
-        position: None,
-    }];
-    all.push(proto::OfficePerson {
-        person_id: HEAD.into(),
-        name: "Соснин Пётр Примерович".into(),
-        role: "head".into(),
-        offices: vec![STORY_OFFICE.into()],
-        position: None,
-    });
-    all.push(proto::OfficePerson {
-        person_id: ADMINISTRATOR.into(),
-        name: "Березина Анна Примеровна".into(),
-        role: "administrator".into(),
-        offices: Vec::new(),
-        position: None,
-    });
-    all.extend((0..WRITERS).map(|n| proto::OfficePerson {
-        person_id: writer_officer(n),
-        name: format!("Примеров Номер {}", n + 1),
-        role: "officer".into(),
-        offices: vec![BUSY_OFFICE.into()],
-        position: None,
-    }));
-    all
-}
-
-/// Returns the people who use only the pages.
-pub fn further_people() -> Vec<proto::OfficePerson> {
-    let person = |id: &str, name: &str, role: &str| proto::OfficePerson {
+    let person = |id: &str, name: &str, role: &str, offices: &[&str]| proto::OfficePerson {
         person_id: id.into(),
         name: name.into(),
         role: role.into(),
-        ..Default::default()
+        offices: offices.iter().map(|office| (*office).to_owned()).collect(),
+        position: None,
     };
+    let both = [STORY_OFFICE, BUSY_OFFICE];
     let inspector =
         proto::StaffPosition {
             post: "инспектор".into(), authority: "mvd".into(), department: String::new()
         };
-    vec![
-        person(SECURITY_OFFICER, "Дубов Олег Примерович", "security"),
-        person(DIRECTOR, "Кедрова Нина Примеровна", "director"),
-        person(CALL_OPERATOR, "Ивина Ольга Примеровна", "call-operator"),
-        proto::OfficePerson {
-            offices: vec![STORY_OFFICE.into(), BUSY_OFFICE.into()],
-            ..person(COURIER, "Клёнов Илья Примерович", "courier")
-        },
+    let mut all = vec![
+        // She works in both offices, so that her certificate can be used with oknoctl anywhere.
+        person(STORY_OFFICER, "Липова Вера Примеровна", "officer", &both),
+        person(HEAD, "Соснин Пётр Примерович", "head", &[STORY_OFFICE]),
+        person(ADMINISTRATOR, "Березина Анна Примеровна", "administrator", &[]),
+        person(SECURITY_OFFICER, "Дубов Олег Примерович", "security", &[]),
+        person(DIRECTOR, "Кедрова Нина Примеровна", "director", &[]),
+        person(CALL_OPERATOR, "Ивина Ольга Примеровна", "call-operator", &[]),
+        person(COURIER, "Клёнов Илья Примерович", "courier", &both),
         proto::OfficePerson {
             position: Some(inspector),
-            ..person(AUTHORITY_CLERK, "Ясенев Глеб Примерович", "authority")
+            ..person(AUTHORITY_CLERK, "Ясенев Глеб Примерович", "authority", &[])
         },
-    ]
+    ];
+    all.extend(COLLEAGUES.map(|own| person(own.id, own.name, "officer", &[STORY_OFFICE])));
+    all.extend((0..WRITERS).map(|n| person(&writer_officer(n), WRITER_NAMES[n], "officer", &[BUSY_OFFICE])));
+    all
 }
 
-/// Returns the details of office `n`, which also need feature level 9.
+/// Returns the details of office `n`.
 pub fn office_details(n: u8) -> proto::OfficeDetails {
     proto::OfficeDetails {
         contract: None,
@@ -187,7 +211,7 @@ pub fn office_details(n: u8) -> proto::OfficeDetails {
 
 /// Returns the applicant of the narrated visit.
 pub fn visitor() -> proto::Applicant {
-    person("Образцова", "Анна", "Вымысловна", 1)
+    Resident::named("Образцова Анна Вымысловна", 1).in_call()
 }
 
 /// Returns what the narrated visitor writes in the shipped application for a passport.
@@ -196,52 +220,6 @@ pub fn visitor_answers() -> okno_application::Answers {
         .into_iter()
         .map(|(name, value)| (name.to_owned(), value.into()))
         .collect()
-}
-
-/// Returns generated applicant `n`, with a СНИЛС and passport number derived from `n`.
-pub fn applicant(n: u32) -> proto::Applicant {
-    person("Посетителев", "Пример", "Вымыслович", n.saturating_add(1_000))
-}
-
-/// Returns applicant `n` with this full name and date of birth.
-pub fn named(name: &str, born: &str, n: u32) -> proto::Applicant {
-    let mut words = name.split(' ');
-    let [last, first, middle] = std::array::from_fn(|_| words.next().unwrap_or_default());
-    let mut applicant = person(last, first, middle, n);
-    if let Some(proto::applicant::Kind::Person(person)) = &mut applicant.kind {
-        person.birth_date = born.into();
-    }
-    applicant
-}
-
-fn person(last_name: &str, first_name: &str, middle_name: &str, n: u32) -> proto::Applicant {
-    proto::Applicant {
-        kind: Some(proto::applicant::Kind::Person(proto::Person {
-            name: Some(proto::PersonName {
-                last_name: last_name.into(),
-                first_name: first_name.into(),
-                middle_name: middle_name.into(),
-            }),
-            birth_date: "1980-02-29".into(),
-            snils: snils(n),
-            identity: Some(proto::IdentityDocument {
-                kind: "passport".into(),
-                series: "0000".into(),
-                number: format!("{:06}", n % 1_000_000),
-                issued_on: "2025-03-03".into(),
-                issued_by: "Вымышленным отделом".into(),
-                ..Default::default()
-            }),
-            contact: Some(proto::Contact {
-                phone: "+70000000000".into(),
-                email: String::new(),
-                address: "Вымышленск".into(),
-                ..Default::default()
-            }),
-            ..proto::Person::default()
-        })),
-        ..Default::default()
-    }
 }
 
 /// Returns a СНИЛС (personal insurance number) with valid check digits. The numbers start at 999-000-000, far
@@ -281,8 +259,7 @@ mod tests {
 
     #[test]
     fn every_fee_gets_made_up_bank_details() {
-        let mut files = okno_ops::embedded::catalogue_files();
-        add_payees(&mut files);
+        let files = catalogue();
         let tables: Vec<toml::Table> = files.iter().map(|file| file.text.parse().unwrap()).collect();
         let services = tables.iter().filter_map(|table| table.get("service")?.as_array()).flatten();
         let fees: Vec<_> = services.filter_map(|service| service.get("fee")).collect();

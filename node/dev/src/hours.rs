@@ -12,8 +12,12 @@ use std::time::Duration;
 const POLL: Duration = Duration::from_secs(1);
 
 fn today() -> Date {
-    let offset = fixtures::offices().first().map_or(0, |office| office.utc_offset_minutes);
-    okno_domain::time::local_date(jiff::Timestamp::now().as_millisecond(), offset)
+    okno_domain::time::local_date(jiff::Timestamp::now().as_millisecond(), fixtures::OFFSET_MINUTES)
+}
+
+/// Returns the open days of the week, from 1 for Monday, each with its opening and closing minute.
+pub fn week() -> impl Iterator<Item = (u8, u16, u16)> {
+    (1..=5).map(|weekday| (weekday, 8 * 60, 20 * 60)).chain([(6, 9 * 60, 17 * 60)])
 }
 
 /// Gives weekly hours to the offices that have none, and opens all offices for the whole of today.
@@ -39,11 +43,12 @@ pub async fn keep_open(admin: &DemoClient) {
 
 fn opened(mut settings: proto::QueueSettings, today: Date) -> proto::QueueSettings {
     if settings.hours.is_empty() {
-        let hours = |weekday| {
-            let (opens, closes) = if weekday == 6 { (9, 17) } else { (8, 20) };
-            proto::DayHours { weekday, opens_minute: opens * 60, closes_minute: closes * 60 }
-        };
-        settings.hours = (1..=6).map(hours).collect();
+        let hours = week().map(|(weekday, opens, closes)| proto::DayHours {
+            weekday: weekday.into(),
+            opens_minute: opens.into(),
+            closes_minute: closes.into(),
+        });
+        settings.hours = hours.collect();
         settings.booking.get_or_insert_default().by_windows = Some(true);
         settings.rating_needs_code = Some(true);
     }

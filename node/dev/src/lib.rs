@@ -2,24 +2,29 @@
 //! "story") while background clients write and the leader is killed. It then verifies that every node has
 //! every acknowledged write. `scenario` holds the overall sequence.
 //!
-//! The demo uses only the public API, like any other client. Its only other intervention is SIGKILL.
+//! A new cluster gets four weeks of history before its nodes start (`past`). From then on, the demo uses only the public
+//! API, like any other client. Its only other intervention is SIGKILL.
 
 mod application;
 mod certificates;
 mod channel;
 mod client;
 mod cluster;
+mod colleagues;
 mod demo;
 mod entrance;
 mod fixtures;
 mod hall;
 mod hours;
 mod ledger;
+mod mail;
 mod office;
+mod past;
 mod ports;
 mod prepare;
 mod prints;
 mod processes;
+mod residents;
 mod samples;
 mod scanner;
 mod scenario;
@@ -57,7 +62,7 @@ pub struct DevArgs {
     /// Number of nodes.
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=7))]
     pub nodes: u64,
-    /// Create the cluster's directory and files, but start nothing.
+    /// Create the cluster's directory and files, but start nothing. Such a cluster gets no past.
     #[arg(long, requires = "dir", conflicts_with = "once")]
     pub prepare: bool,
     /// With --prepare, choose the nodes' ports from this range, such as 21000-21999.

@@ -6,7 +6,7 @@
 //!
 //! - All paths in both files are absolute.
 //! - A directory that holds anything other than a development cluster is never written to.
-//! - A node's data directory is created only by `okno init`.
+//! - A node's data directory is created only by `okno init`. `crate::past` may replace its contents before the first start.
 
 use crate::{
     certificates::{Authority, AuthorityFiles, CertificateFiles, Realm},

@@ -1,4 +1,4 @@
-//! The sequence of one `okno dev` run. It prepares and starts the cluster, loads sample data, and narrates a
+//! The sequence of one `okno dev` run. It prepares the cluster, gives it a past or sample data, starts it, and narrates a
 //! visit under load while the leader is killed. It then verifies the data, and either stops the cluster or
 //! leaves it running.
 
@@ -6,11 +6,13 @@ use crate::{
     DevArgs,
     channel::{self, ChannelDemo},
     cluster::DevCluster,
+    colleagues::Colleagues,
     demo, fixtures,
     hall::HallDemo,
     hours,
     ledger::Ledger,
     office,
+    past::{self, Past},
     smev::SmevDemo,
     story::Story,
     terminal::{Terminal, tr},
@@ -19,6 +21,7 @@ use crate::{
     writers::Writer,
 };
 use anyhow::{Context, Result, bail};
+use futures::future::OptionFuture;
 use okno_client::v1 as proto;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use std::{
@@ -40,6 +43,10 @@ const DOWNTIME: Duration = Duration::from_millis(1_500);
 const NEXT_WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(5);
+/// The file whose presence says that the cluster has its catalogue and directory.
+const LOADED_MARK: &str = "samples-loaded";
+/// The file whose presence says that the cluster has a past, and so has the colleagues.
+const PAST_MARK: &str = "past-played";
 const WRITES: [&str; 3] = ["шаг", "шага", "шагов"];
 /// The interval between checks for exited nodes while the cluster is left running.
 const WATCH_INTERVAL: Duration = Duration::from_millis(500);
@@ -64,6 +71,7 @@ pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> 
     let stays = matches!(played, Ok(true)) && !arguments.once;
     if stays {
         let opened = demo::open(&cluster, terminal.l).await;
+        let colleagues = seat_colleagues(&cluster, terminal).await;
         print_usage(&cluster, state.as_ref().ok(), terminal);
         let password = demo::PASSWORD;
         terminal.plain(&match opened {
@@ -81,6 +89,7 @@ pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> 
         tokio::select! {
             () = report_exits(&mut cluster, terminal) => {}
             () = hours::keep_open(&admin) => {}
+            Some(()) = OptionFuture::from(colleagues.as_ref().map(Colleagues::work)) => {}
             _ = interrupt.recv() => {}
             _ = terminate.recv() => {}
         }
@@ -130,6 +139,7 @@ async fn play(
         "Этот запуск повторит ключ --seed {seed}, а все шаги покажет --verbose",
         "--seed {seed} repeats this run, and --verbose tells every step"
     ));
+    let past = cluster.is_new.then(|| make_past(cluster, seed, terminal)).transpose()?;
     cluster.start_all()?;
     for node in &cluster.file.nodes {
         let (id, endpoint, pid) = (node.id, &node.endpoint, cluster.pid(node.id).unwrap_or_default());
@@ -139,16 +149,18 @@ async fn play(
             "Node {id} has started: {endpoint}, process {pid}"
         ));
     }
-    let (leader, term) = cluster.wait_ready().await?;
+    let leader = cluster.wait_ready().await?;
     terminal.step(&tr!(
         terminal,
-        "Узлы нашли друг друга, ведёт узел {leader} (срок {term})",
-        "The nodes have elected node {leader} as their leader (term {term})"
+        "Узлы нашли друг друга, ведёт узел {leader}",
+        "The nodes have elected node {leader} as their leader"
     ));
 
     // The catalogue's forms and fees need the newest feature level.
     cluster.wait_level().await?;
-    load_data(cluster, terminal).await?;
+    if past.is_none() {
+        load_data(cluster, terminal).await?;
+    }
     let service = choose_service(cluster).await?;
     channel::install(cluster.admin(), &service.code, terminal).await?;
 
@@ -220,7 +232,10 @@ async fn play(
             "The request to the emulated state systems is left out: {why:#}"
         )),
     }
-    office::fill(cluster.admin(), &officer, &ledger, terminal).await.context("the office's work")?;
+    let for_courier = past.map(|past| past.for_courier).unwrap_or_default();
+    office::leave(cluster.admin(), &officer, &for_courier, &ledger, terminal)
+        .await
+        .context("the office's work")?;
     cluster.check_running()?;
 
     let verified = verify::check(cluster, &ledger).await?;
@@ -262,8 +277,8 @@ async fn pass_midnight(terminal: &Terminal) {
     const DAY_S: i64 = 24 * 3_600;
     /// The story takes half a minute on an idle host.
     const STORY_S_MAX: i64 = 90;
-    let offset = fixtures::offices().first().map_or(0, |office| office.utc_offset_minutes);
-    let left = DAY_S - (jiff::Timestamp::now().as_second() + i64::from(offset) * 60).rem_euclid(DAY_S);
+    let left = DAY_S
+        - (jiff::Timestamp::now().as_second() + i64::from(fixtures::OFFSET_MINUTES) * 60).rem_euclid(DAY_S);
     if left <= STORY_S_MAX {
         terminal.step(&tr!(
             terminal,
@@ -274,10 +289,26 @@ async fn pass_midnight(terminal: &Terminal) {
     }
 }
 
-/// Loads the bundled catalogue and the sample directory through the public API. A second load would undo the
+/// Gives a new cluster its catalogue, its directory and four weeks of work.
+fn make_past(cluster: &DevCluster, seed: u64, terminal: &Terminal) -> Result<Past> {
+    let past = past::make(&cluster.file, seed).context("playing the past")?;
+    for mark in [LOADED_MARK, PAST_MARK].map(|name| cluster.file.directory.join(name)) {
+        std::fs::write(&mark, "").with_context(|| format!("writing {}", mark.display()))?;
+    }
+    let visitors = terminal.counted(past.visitors, ["посетитель", "посетителя", "посетителей"], "visitor");
+    let (cases, days) = (terminal.counted(past.cases, ["дело", "дела", "дел"], "case"), past::WORKING_DAYS);
+    terminal.step(&tr!(
+        terminal,
+        "У центров за плечами {days} рабочих дней: {visitors}, {cases}",
+        "The centres have {days} working days behind them, with {visitors} and {cases}"
+    ));
+    Ok(past)
+}
+
+/// Loads the bundled catalogue and the sample directory into a cluster that `--prepare` has made. A second load would undo the
 /// user's changes, so each cluster gets only one.
 async fn load_data(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
-    let (admin, mark) = (cluster.admin(), cluster.file.directory.join("samples-loaded"));
+    let (admin, mark) = (cluster.admin(), cluster.file.directory.join(LOADED_MARK));
     if mark.exists() {
         terminal.step(terminal.l.t(
             "Ваши изменения услуг, центров и сотрудников сохранены. Демонстрация снова обслужит очередь и задаст свои модули обмена, пароли, часы работы на сегодня, а с --verbose и unattended_grace_seconds",
@@ -413,6 +444,21 @@ async fn kill_leader(
         "──► Node {leader} has caught up in {time} (entry {applied})"
     ));
     Ok(killed)
+}
+
+/// Returns the colleagues, unless the cluster has none, or its user has removed them.
+async fn seat_colleagues(cluster: &DevCluster, terminal: &Terminal) -> Option<Colleagues> {
+    if !cluster.file.directory.join(PAST_MARK).exists() {
+        return None;
+    }
+    let explain = |error: &anyhow::Error| {
+        terminal.step(&tr!(
+            terminal,
+            "Коллеги не открыли окна: {error:#}",
+            "The colleagues have not opened their windows: {error:#}"
+        ));
+    };
+    Colleagues::arrive(cluster).await.inspect_err(explain).ok()
 }
 
 fn print_usage(cluster: &DevCluster, state: Option<&SmevDemo>, terminal: &Terminal) {

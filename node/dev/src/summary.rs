@@ -21,8 +21,8 @@ const TOTALS: [&str; 2] = ["wait_average", "wait_in_norm_share"];
 pub async fn print(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
     let on_behalf = okno_client::OnBehalf { language: terminal.l.tag().into(), ..Default::default() };
     let region = cluster.client("admin", "dev")?.into_client().on_behalf(on_behalf);
-    let offset = fixtures::offices().first().map_or(0, |office| office.utc_offset_minutes);
-    let today = okno_domain::time::local_date(jiff::Timestamp::now().as_millisecond(), offset);
+    let today =
+        okno_domain::time::local_date(jiff::Timestamp::now().as_millisecond(), fixtures::OFFSET_MINUTES);
     let mut reports = Vec::new();
     for (report, drawn) in CHARTS {
         let query = proto::ReportQuery {

@@ -1,7 +1,7 @@
 //! The background load of the demo: officers at sixteen windows of another office, each serving its own
 //! visitors. Their acknowledged writes are recorded in the ledger.
 
-use crate::{client::DemoClient, fixtures, ledger::Ledger};
+use crate::{client::DemoClient, fixtures, ledger::Ledger, residents::Resident};
 use anyhow::{Context, Result};
 use okno_client::{CallError, v1 as proto};
 use proto::advance_case_request::Step;
@@ -62,7 +62,7 @@ impl Writer {
     ) -> Result<(), CallError> {
         let (client, ledger) = (&self.officer, &self.ledger);
         let ticket = self.ticket(random, office, window).await?;
-        let applicant = fixtures::applicant(self.number as u32 * 10_000 + visitor);
+        let applicant = Resident::new((self.number as u32 + 1) * 10_000 + visitor).in_call();
         let case =
             client.open_case(ledger, office, &self.service.code, applicant, ticket.as_ref(), "").await?;
         let documents = random.gen_range(DOCUMENTS);

@@ -6,6 +6,7 @@ use okno_e2e::{
     cluster::{bare, binary, okno},
     slots::reserve_common_ports,
 };
+use std::path::Path;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
@@ -38,7 +39,7 @@ fn the_demo_succeeds_and_leaves_nothing_behind() {
         "хранятся байт в байт",
         "Ответ ГИС ГМП",
         "к оплате 2000,00",
-        "15 дел на разных шагах",
+        "за плечами 20 рабочих дней",
         "Картина дня",
         "  Принято: ",
         "█",
@@ -105,23 +106,9 @@ fn a_dev_cluster_serves_calls_stops_on_ctrl_c_and_restarts() {
     };
     let mut dev = start(&[]);
     let log_text = || std::fs::read_to_string(&log).unwrap_or_default();
-    let start_page = wait_for(Duration::from_secs(120), || {
-        let line = log_text().lines().last()?.strip_prefix("Open ")?.to_owned();
-        line.strip_suffix(" (everybody's password is okno-okno-okno)").map(str::to_owned)
-    });
+    let start_page = wait_for(Duration::from_secs(120), || entrance_in(&log_text()));
     assert!(log_text().lines().count() <= 26, "{}", log_text());
-    let context = dir.join("oknoctl.toml");
-    let oknoctl = |arguments: &[&str]| {
-        let output = bare(&binary().with_file_name("oknoctl"))
-            .args(["--config", context.to_str().unwrap(), "-o", "json"])
-            .args(arguments)
-            .output()
-            .unwrap();
-        assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
-        let text = String::from_utf8_lossy(&output.stdout).into_owned();
-        serde_json::from_str::<serde_json::Value>(&text)
-            .unwrap_or_else(|error| panic!("{arguments:?}: {error}: {text}"))
-    };
+    let oknoctl = |arguments: &[&str]| oknoctl(&dir, arguments);
     // One context file is enough to act as both administrator and officer.
     let readme = include_str!("../../../../README.md");
     let examples =
@@ -133,12 +120,6 @@ fn a_dev_cluster_serves_calls_stops_on_ctrl_c_and_restarts() {
     tokio::runtime::Runtime::new().unwrap().block_on(check_start_page(&start_page));
     oknoctl(&["queue", "ticket", "--office", "tikhaya", "--purpose", "apply"]);
     oknoctl(&["transfer-leader"]);
-    // The demo's workstation has exited, so its window is marked unattended.
-    wait_for(Duration::from_secs(40), || {
-        let listed = oknoctl(&["queue", "windows", "--office", "tikhaya"]);
-        let windows = listed["desks"].as_array().expect("windows");
-        windows.iter().any(|window| window["window"] == "3" && window["unattended"] == true).then_some(())
-    });
 
     oknoctl(&["directory", "office", "put", "tikhaya", "--name", "Мой центр"]);
     oknoctl(&["directory", "person", "put", "dubov", "--name", "Правкин Олег"]);
@@ -216,6 +197,88 @@ fn a_demo_at_night_expects_a_short_wait_and_refuses_a_second_start() {
     assert!(String::from_utf8_lossy(&second.stderr).contains("runs already"), "{second:?}");
 }
 
+#[test]
+fn every_role_opens_on_data_and_no_alarm() {
+    let _ports = reserve_common_ports();
+    let directory = tempfile::tempdir().unwrap();
+    let (dir, log) = (directory.path().join("cluster"), directory.path().join("out.txt"));
+    let mut dev = bare(&binary());
+    dev.args(["dev", "--lang", "en", "--dir", dir.to_str().unwrap()]).stdin(Stdio::null());
+    let mut dev = dev.stdout(std::fs::File::create(&log).unwrap()).spawn().unwrap();
+    let entrance =
+        wait_for(Duration::from_secs(120), || entrance_in(&std::fs::read_to_string(&log).unwrap()));
+    tokio::runtime::Runtime::new().unwrap().block_on(check_first_pages(&entrance));
+    check_past(&|arguments| oknoctl(&dir, arguments));
+    okno_e2e::cluster::signal_process(&dev, libc::SIGINT);
+    assert!(wait_for(Duration::from_secs(60), || dev.try_wait().unwrap()).success());
+}
+
+/// Returns the entrance's address, once the demo has printed it.
+fn entrance_in(output: &str) -> Option<String> {
+    let line = output.lines().last()?.strip_prefix("Open ")?;
+    line.strip_suffix(" (everybody's password is okno-okno-okno)").map(str::to_owned)
+}
+
+fn oknoctl(dir: &Path, arguments: &[&str]) -> serde_json::Value {
+    let output = bare(&binary().with_file_name("oknoctl"))
+        .args(["--config", dir.join("oknoctl.toml").to_str().unwrap(), "-o", "json"])
+        .args(arguments)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
+    let text = String::from_utf8_lossy(&output.stdout).into_owned();
+    serde_json::from_str(&text).unwrap_or_else(|error| panic!("{arguments:?}: {error}: {text}"))
+}
+
+/// Enters as each role, and reads its first page and the head's charts.
+async fn check_first_pages(entrance: &str) {
+    let browser = Browser::open().await;
+    for (id, row) in [
+        ("berezina", "Орехов"),
+        ("lipova", "Паспорт"),
+        ("kedrova", "Речная"),
+        ("ivina", "Тихая"),
+        ("klenov", "Росреестр"),
+        ("yasenev", "Небылицын"),
+        ("dubov", "Липова"),
+        ("sosnin", "Рябинина"),
+    ] {
+        browser.go(&format!("{entrance}/ru/{id}")).await;
+        browser.see("main tbody tr", row).await;
+        assert_eq!(browser.text("main .bad, main .sign, main [role=alert]").await, "", "{id}");
+    }
+    let today = office_today();
+    let mut period = browser.client.current_url().await.unwrap().join("/head/period").unwrap();
+    let [from, to] =
+        [28, 1].map(|days| (today - jiff::Span::new().days(days)).strftime("%d.%m.%Y").to_string());
+    period.set_query(Some(&format!("from={from}&to={to}")));
+    browser.go(period.as_str()).await;
+    for hour in ["08–09", "10–11", "13–14", "17–18"] {
+        browser.see("main figure", hour).await;
+    }
+    browser.go(&format!("{entrance}/en")).await;
+    browser.see("#staff li", "Start here").await;
+    browser.see("#sample", "0000 777777").await;
+}
+
+/// Checks what no first page shows yet.
+fn check_past(oknoctl: &dyn Fn(&[&str]) -> serde_json::Value) {
+    let items = |arguments: &[&str], key: &str| oknoctl(arguments)[key].as_array().cloned().unwrap();
+    // A window that stays open is marked as lost only when its workstation's lease ends.
+    let desks = items(&["queue", "windows", "--office", "tikhaya"], "desks");
+    let open = desks.iter().filter(|desk| desk["state"] == "DESK_STATE_OPEN");
+    let open = Vec::from_iter(open.map(|desk| ["window", "officer"].map(|key| desk[key].as_str().unwrap())));
+    assert_eq!(open, [["4", "orekhov"], ["5", "ryabinina"]]);
+    assert_eq!(items(&["signs"], "signs"), Vec::<serde_json::Value>::new());
+    let bookings = items(&["queue", "bookings", "--office", "tikhaya"], "bookings");
+    assert!(bookings.iter().any(|booking| booking["state"] == "BOOKING_STATE_BOOKED"), "{bookings:?}");
+    assert!(!items(&["complaint", "list", "--office", "tikhaya"], "complaints").is_empty());
+}
+
+fn office_today() -> jiff::civil::Date {
+    jiff::Timestamp::now().to_zoned_datetime(jiff::tz::TimeZone::fixed(jiff::tz::offset(7))).date()
+}
+
 /// The start page leads to every role, and the clerk can call a visitor at once, also beside the kiosk.
 async fn check_start_page(address: &str) {
     let browser = Browser::open().await;
@@ -243,30 +306,28 @@ fn check_living_office(oknoctl: &dyn Fn(&[&str]) -> serde_json::Value) {
     let items =
         |arguments: &[&str], key: &str| oknoctl(arguments)[key].as_array().cloned().unwrap_or_default();
     let is = |item: &serde_json::Value, state: &str| item["state"].as_str().unwrap().ends_with(state);
-    let cases = items(&["case", "list", "--office", "tikhaya"], "cases");
     let case_in = |state: &str| {
-        let found = cases.iter().find(|case| is(case, state));
-        found.unwrap_or_else(|| panic!("no case is {state}"))["case_id"].as_str().unwrap()
+        let cases = items(&["case", "list", "--office", "tikhaya", "--state", state], "cases");
+        cases.first().unwrap_or_else(|| panic!("no case is {state}"))["case_id"].as_str().unwrap().to_owned()
     };
-    let states = "DRAFT ACCEPTED INTERAGENCY AT_AUTHORITY SUSPENDED RESULT_RECEIVED REFUSED READY_FOR_ISSUE \
-                  ISSUED WITHDRAWN UNCLAIMED ARCHIVED";
+    let states = "draft accepted interagency at-authority suspended result-received refused ready-for-issue \
+                  issued withdrawn unclaimed archived";
     for state in states.split(' ') {
-        let view = oknoctl(&["case", "show", case_in(state)]).to_string();
-        assert!(view.contains(r#""has_answers":true"#) || state == "ACCEPTED", "{view}");
+        let view = oknoctl(&["case", "show", &case_in(state)]).to_string();
+        assert!(view.contains(r#""has_answers":true"#) || state == "accepted", "{view}");
         assert!(view.contains(r#""kind":"application""#) || view.contains(r#""kind":"request""#), "{view}");
     }
-    let slip = oknoctl(&["form", "print", case_in("DRAFT"), "fee"]).to_string();
+    let slip = oknoctl(&["form", "print", &case_in("draft"), "fee"]).to_string();
     assert!(slip.contains("не для оплаты"), "{slip}");
     assert!(oknoctl(&["signature", "owner", "lipova"]).to_string().contains("11223344595"));
 
     let tickets = items(&["queue", "list", "--office", "tikhaya"], "tickets");
-    assert_eq!(tickets.iter().filter(|ticket| is(ticket, "WAITING")).count(), 5);
+    assert_eq!(tickets.iter().filter(|ticket| is(ticket, "WAITING")).count(), 3);
     let settings = oknoctl(&["queue", "settings", "show", "--office", "tikhaya"]).to_string();
     assert!(settings.contains(r#""opens_minute":480"#), "{settings}");
     let zone = jiff::tz::TimeZone::fixed(jiff::tz::offset(7));
-    let today = jiff::Timestamp::now().to_zoned_datetime(zone.clone()).date();
     // Only today is open around the clock.
-    for day in today.series(jiff::Span::new().days(1)).skip(1).take(7) {
+    for day in office_today().series(jiff::Span::new().days(1)).skip(1).take(7) {
         let day = day.to_string();
         let slots = ["queue", "slots", "--office", "tikhaya", "--service", "mvd.passport", "--day", &day];
         for slot in items(&slots, "slots") {

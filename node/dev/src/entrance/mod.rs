@@ -1,8 +1,10 @@
 //! The demo's start page, which signs a browser in as any role or device. The process of `okno dev` serves it on
 //! loopback, so a node has no such route. Browsers do not scope cookies by port, so the nodes receive those set here.
 
+mod page;
+
 use crate::{
-    demo::{self, PASSWORD, PEOPLE},
+    demo::{self, PASSWORD},
     fixtures,
     prepare::PAGES_DOMAIN,
 };
@@ -14,15 +16,11 @@ use axum::{
     response::{AppendHeaders, IntoResponse, Redirect, Response},
     routing::get,
 };
-use maud::{DOCTYPE, Html, html};
+use maud::Html;
 use okno_client::{Client, v1::AccountKind};
-use okno_text::{Language, Role};
+use okno_text::Language;
 use std::{net::Ipv4Addr, sync::Arc};
 use tokio::net::TcpListener;
-
-const STYLE: &str =
-    "body { font: 16px/1.5 sans-serif; max-width: 46rem; margin: 2rem auto; padding: 0 1rem; color: #0b1f33 }
-    a { color: #0d4cd3 } li { margin: .4rem 0 } li a { font-weight: 700 } code { white-space: nowrap }";
 
 pub struct Entrance {
     pub admin: Client,
@@ -84,7 +82,11 @@ impl Entrance {
         let secrets = secrets.map(|(name, value)| format!("okno-{name}={value}; Path=/; HttpOnly"));
         let cookies =
             secrets.into_iter().chain([language]).map(|own| format!("{own}; Domain={PAGES_DOMAIN}"));
-        let page = if who == fixtures::STORY_OFFICER { "/desk" } else { "/" };
+        let page = match who {
+            fixtures::STORY_OFFICER => "/desk",
+            fixtures::HEAD => "/head",
+            _ => "/",
+        };
         Ok((format!("{}{page}", self.home), cookies.collect()))
     }
 }
@@ -104,29 +106,5 @@ async fn enter(State((entrance, _)): Shared, Path((tag, who)): Path<(String, Str
 }
 
 async fn show(State((entrance, port)): Shared, Path(tag): Path<String>) -> Html {
-    let l = Language::from_header(Some(tag.as_bytes()));
-    let (tag, home, title) = (l.tag(), &entrance.home, l.t("Okno: учебный МФЦ", "The Okno demo"));
-    let devices =
-        [("kiosk", l.t("Терминал выдачи талонов", "Ticket kiosk")), ("board", l.t("Табло", "Hall board"))];
-    html! { (DOCTYPE) html lang=(tag) {
-        head { meta charset="utf-8"; meta name="viewport" content="width=device-width"; title { (title) } style { (Html::from_already_escaped_const(STYLE)) } }
-        body { main {
-            h1 { (title) }
-            p { a href={ "/" (l.other().tag()) } lang=(l.other().tag()) { (l.t("English", "По-русски")) } }
-            h2 { (l.t("Сотрудники", "Staff")) }
-            p { (l.t("Ссылка выполняет вход. Чтобы сменить роль, вернитесь сюда. Пароль у всех: ", "A link signs you in. Come back here to change the role. Everybody's password is ")) code { (PASSWORD) } }
-            ul { @for (id, role) in PEOPLE {
-                li {
-                    a href={ "/" (tag) "/" (id) } target="okno" { (role.title(l)) } " (" (id) ")"
-                    @if role == Role::Officer { (l.t(": начните здесь. Посетители ждут у вашего окна.", ": start here. Visitors are waiting for your window.")) }
-                }
-            } }
-            h2 { (l.t("Посетители", "Visitors")) }
-            ul {
-                @for (name, label) in devices { li { a href={ "http://" (name) ".localhost:" (port) "/" (tag) "/" (name) } target=(name) { (label) } } }
-                li { a href={ (home) "/public?lang=" (tag) } target="site" { (l.t("Сайт и запись на приём", "The public site and booking")) } }
-                li { a href={ (home) "/open" } target="site" { (l.t("Открытые реестры", "Open registers")) } }
-            }
-        } }
-    } }
+    page::render(Language::from_header(Some(tag.as_bytes())), &entrance.home, port)
 }
