@@ -183,7 +183,10 @@ impl<'a> Paper<'a> {
         // A row that was entered separately, or copied, knows less than one whose paper has gone to the authority.
         let is_elsewhere = (self.own.is_leaving() || self.is_accepted_now())
             && self.others.iter().any(|row| matches!(row.holder, Holder::Authority | Holder::Kept));
-        (is_news && !is_elsewhere).then(|| Row { holder, ..self.own.clone() })
+        // A service on the spot returns its papers as it is accepted, but not one that an open case keeps.
+        let is_in_use =
+            self.is_accepted_now() && self.others.iter().any(|row| row.is_open() && is_held(&row.holder));
+        (is_news && !is_elsewhere && !is_in_use).then(|| Row { holder, ..self.own.clone() })
     }
 
     /// Returns the row that knows where the paper is. Rows disagree only if they were entered separately, or if their cases have ended.

@@ -90,7 +90,7 @@ impl Markers {
     /// Notes whose СНИЛС a form sent, and with which step its files came.
     pub fn note_upload(&mut self, form: &Form, before: &[v1::Case], cases: &[v1::Case]) {
         // The privacy search looks for a number, and puts it into no record.
-        let is_search = form.action.path().starts_with("/privacy");
+        let is_search = form.action.path() == "/privacy/new";
         let is_sent = |person: &&u32| {
             !is_search && form.controls.iter().any(|field| field.value == people::snils(**person))
         };
