@@ -255,7 +255,12 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
         let (mut found, mut next) = (vec![case.clone()], 0);
         while let Some(from) = found.get(next) {
             let is_named = found.iter().any(|one| one.linked_ids().any(|id| id == from.id()));
-            if next == 0 || is_named || from.is_annulled() || from.moved_from().is_some() {
+            // The cases of one batch that continue the same case lead to the same others, so one search serves them all.
+            let is_alike = |one: &Case| {
+                one.moved_from() == from.moved_from() && one.root.details.batch == from.root.details.batch
+            };
+            let is_new_move = from.moved_from().is_some() && !found[..next].iter().any(is_alike);
+            if next == 0 || is_named || from.is_annulled() || is_new_move {
                 let mut further = self.cases.linked(from).map_err(Stop::Unread)?;
                 further.retain(|one| found.iter().all(|known| known.id != one.id));
                 found.extend(self.current(further));
