@@ -80,6 +80,7 @@ fn each_invariant_catches_its_planted_fault_and_the_failure_shrinks() {
         (Fault::RemindFormerOffice, Invariant::Timers),
         (Fault::CountAnnulled, Invariant::Facts),
         (Fault::TakeBeforeGiving, Invariant::Plans),
+        (Fault::PassUnchecked, Invariant::Unchecked),
     ] {
         PLANTED.set(Some(fault));
         let scripted = scripts().map(|text| text.parse::<Script>().unwrap().run());

@@ -66,6 +66,8 @@ pub enum Fault {
     TakeBeforeGiving,
     /// An order that its portal never confirms stays ready for issue (`case::paper::delivery`).
     KeepUnconfirmed,
+    /// A required request whose module is missing gives no warning (`case::requests::required`).
+    PassUnchecked,
 }
 
 #[cfg(feature = "mutants")]

@@ -41,6 +41,7 @@ impl World {
     }
 
     pub(super) fn pass_gate(&mut self, by: &Principal, id: &str, command: Command) -> Option<AnyReply> {
+        self.check_absences(by, id, &command);
         let plan = vec![(id.to_owned(), command.clone())];
         let mut completed = self.rehearse(&self.cluster.snapshot_at(self.offline), by, plan.clone());
         if matches!(&completed, Err(Stop::Refused { refusal, .. }) if refusal.reason == PAYMENT_UNJUDGED.code)

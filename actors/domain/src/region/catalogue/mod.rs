@@ -33,7 +33,7 @@ pub use check::Problem;
 pub use check_details::form_problem;
 pub use details::{Fee, FeeExemption, FeePayee, Ground, PartyRole, Route, ServiceDetails};
 pub use editions::{Dated, Edition, Expected, region_day};
-pub use entity::{Catalogue, Command, Event, Load, Part, Reply, Root};
+pub use entity::{Catalogue, Command, Event, Load, Part, Records, Reply, Root};
 pub use files::SourceFile;
 pub use model::{
     Authority, Calendar, CalendarKey, DayKind, DocumentForm, DocumentKind, DocumentNeed, Holiday, InSet,

@@ -1,6 +1,7 @@
 //! The invariants of the histories. They compare what people did with what they and others then get, and never ask the
 //! product's own rules what is right.
 
+mod absences;
 mod cases;
 mod endings;
 mod ledgers;
@@ -54,6 +55,8 @@ pub enum Invariant {
     Facts,
     /// A plan that is cut anywhere and repeated ends like an uncut one, and never counts a sum twice meanwhile.
     Plans,
+    /// Without a module, a calendar or a service, a command is refused, has its usual outcome, or warns.
+    Unchecked,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -8,7 +8,7 @@ use crate::histories::{
 use okno_domain::{
     case::{AnswerNotes, FormAnswers},
     case::{Case, Command, DocumentForm, RequestBody, Step, amend::Action, kinds::KindsRequest, work::Cause},
-    catalogue::SendOrder,
+    catalogue::{Catalogue, SendOrder},
     entity::{Context, Entity, EntityRef, Kind, Origin, Principal},
     erasure::Order,
     exchange::Content,
@@ -22,13 +22,23 @@ const REMOVABLE: [&str; 4] =
 impl World {
     /// Returns a copy of a case after a command, or the reason for its refusal. Nothing is stored.
     pub fn applied_by(&self, by: Principal, case: &Case, command: &Command) -> Result<Case, String> {
+        self.applied_under(&self.cluster.world().catalogue, by, case, command)
+    }
+
+    pub(super) fn applied_under(
+        &self,
+        catalogue: &Catalogue,
+        by: Principal,
+        case: &Case,
+        command: &Command,
+    ) -> Result<Case, String> {
         let world = self.cluster.world();
         let context = Context {
             this: &EntityRef { kind: Kind::Case, id: case.id().to_owned() },
             now_ms: self.cluster.now_ms,
             origin: &Origin { principal: by, workstation: String::new() },
             request_id: self.cluster.request_id(),
-            catalogue: &world.catalogue,
+            catalogue,
             directory: &world.directory,
             level: self.cluster.level(),
             fence: Default::default(),

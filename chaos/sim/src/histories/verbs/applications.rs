@@ -133,7 +133,7 @@ fn pay(w: &mut World) -> Option<()> {
     (case.payments().len() < PAYMENTS_MAX).then_some(())?;
     let has_refund = |other: &Case| {
         other.refunds().next().is_some()
-            && other.payments().iter().any(|one| one.reference == record.reference)
+            && other.bound_payments().iter().any(|one| one.reference == record.reference)
     };
     let is_refunded = w.others(&case).iter().any(has_refund);
     // A new payment takes the place of a disputed one.

@@ -62,6 +62,8 @@ impl Walk {
                 "pay" => {
                     let paid_kopecks = Some(case.obligations?.unpaid_kopecks).filter(|sum| *sum > 0)?;
                     let reference = self.ledger.reference(centre, argument, &self.cases);
+                    // The rest of a fee is another payment, with a number of its own.
+                    case.fee.is_none_or(|fee| !fee.reference.contains(&reference)).then_some(())?;
                     let payment = v1::RecordFeeRequest {
                         case_id,
                         reference: reference.clone(),
@@ -79,8 +81,10 @@ impl Walk {
                 }
                 "scan" if is_draft => {
                     let scans = v1::ListScansRequest { case_id: case_id.clone(), read: None };
+                    let is_own =
+                        |one: &&v1::Document| one.added_by.as_ref().is_some_and(|by| by.kind == "portal");
                     let (scans, document) =
-                        (portal.call(scans).await.ok()?.scans, case.documents.last()?.number);
+                        (portal.call(scans).await.ok()?.scans, case.documents.iter().rfind(is_own)?.number);
                     scans.iter().all(|scan| scan.document != document).then_some(())?;
                     let (name, content) = self.new_file(centre);
                     let file = portal.client.upload_file(people::QUIET_OFFICE, &name, &content[..]).await;

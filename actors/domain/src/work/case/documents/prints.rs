@@ -84,8 +84,12 @@ impl Case {
         {
             return Ok(done(Vec::new(), Reply::Printed(Arc::clone(known))));
         }
-        if sheet.kopecks > 0 && sheet.kopecks > self.balance(context.dated()).refundable {
-            return Err(crate::case::ledger::money::changed());
+        if sheet.kopecks > 0 {
+            // An unknown service would count as free, and all that was paid as refundable.
+            self.known_service(context.dated())?;
+            if sheet.kopecks > self.balance(context.dated()).refundable {
+                return Err(crate::case::ledger::money::changed());
+            }
         }
         if self.prints.len() >= PRINTS_MAX {
             return Err(refuse(CASE_LIMIT).with("prints", format!("at most {PRINTS_MAX}")));

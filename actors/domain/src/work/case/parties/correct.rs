@@ -11,7 +11,7 @@ use crate::{
     level,
     people::Applicant,
     privacy::Party,
-    refusal::{CASE_CLOSED, FIELD_INVALID, FIELDS_KEPT, SERVICE_UNKNOWN, refuse},
+    refusal::{CASE_CLOSED, FIELD_INVALID, FIELDS_KEPT, refuse},
     validators::expect_len,
 };
 use okno_application::typed::corrected_reference;
@@ -53,7 +53,7 @@ impl Case {
                 "The result was made for the present applicant, so nobody can take their place. Ask a head to annul the case, and take a new application",
             ));
         }
-        let service = self.service(context.dated());
+        let service = self.known_service(context.dated())?;
         let alike = self.applicants.iter().zip(applicants).all(|(before, after)| before.is_like(after));
         if applicants.len() != self.applicants.len() || !alike {
             let is_justified = self.is_correctable()
@@ -74,22 +74,20 @@ impl Case {
         let today = check::today(&self.root.office, context);
         let mut warnings = check::corrected(&self.applicants, applicants, today, context.level)?;
         warnings.extend(roles::minor_warnings(applicants, today, context));
-        if let Some(service) = service {
-            for (before, after) in pairs() {
-                // An attorney who was accepted stays accepted, but nobody else becomes one against the rules.
-                // Ignored: the refusal says only that the earlier attorney was such an exception.
-                if check::expect_represented(before, service).is_ok() {
-                    check::expect_represented(after, service)?;
-                }
+        for (before, after) in pairs() {
+            // An attorney who was accepted stays accepted, but nobody else becomes one against the rules.
+            // Ignored: the refusal says only that the earlier attorney was such an exception.
+            if check::expect_represented(before, service).is_ok() {
+                check::expect_represented(after, service)?;
             }
-            if pairs().any(|(before, after)| before.role() != after.role()) {
-                roles::expect_known_roles(applicants, service)?;
-                if self.state() != State::Draft {
-                    roles::expect_counts(applicants, service)?;
-                }
-            }
-            warnings.extend(self.answers_warning(service).filter(|_| self.root.edition.is_some()));
         }
+        if pairs().any(|(before, after)| before.role() != after.role()) {
+            roles::expect_known_roles(applicants, service)?;
+            if self.state() != State::Draft {
+                roles::expect_counts(applicants, service)?;
+            }
+        }
+        warnings.extend(self.answers_warning(service).filter(|_| self.root.edition.is_some()));
         let changed: Vec<_> = (1..)
             .zip(pairs())
             .filter(|(_, (before, after))| before != after)
@@ -192,11 +190,9 @@ impl Case {
         &self,
         applicants: &[Arc<Applicant>],
         reason: &str,
-        service: Option<&Service>,
+        service: &Service,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        let service =
-            service.ok_or_else(|| refuse(SERVICE_UNKNOWN).with("service", self.root.service.as_str()))?;
         let today = check::today(&self.root.office, context);
         let mut warnings = check::applicants(applicants, service, today, context)?;
         if self.state() != State::Draft {

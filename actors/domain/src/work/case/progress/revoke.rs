@@ -377,7 +377,7 @@ impl Case {
             return Err(refuse(CASE_LIMIT).with("steps", format!("at most {STEPS_MAX}")));
         }
         let place = self.term_context(context.dated())?;
-        let record = Arc::new(StepRecord {
+        let mut record = Arc::new(StepRecord {
             number: self.root.steps_last + 1,
             step,
             from: self.state(),
@@ -388,9 +388,14 @@ impl Case {
         });
         target.put_step(Arc::clone(&record));
         let mut after = match target.recalculated(&place) {
-            // A missing calendar leaves the storage term open, as it did when the result became ready.
-            // Ignored: the recount that follows a new calendar fills it in.
-            Err(_) if record.to == State::ReadyForIssue => *target.root,
+            // A missing calendar leaves the storage term open, as it does when a result becomes ready. The recount that follows a new
+            // calendar fills it in.
+            Err(error) if record.to == State::ReadyForIssue => {
+                Arc::make_mut(&mut record)
+                    .warnings
+                    .push(format!("{} keep_until", Refusal::from(error).reason));
+                *target.root
+            }
             recalculated => recalculated?,
         };
         let mut cleared = timers::clear_outdated(&mut after, context.now_ms, &place);
@@ -404,7 +409,7 @@ impl Case {
             deadline: after.deadline().map(|deadline| deadline.date),
             provisional: after.deadline().and_then(|deadline| deadline.provisional.clone()),
             request: request.as_ref().map_or(0, |request| request.number),
-            warnings: Vec::new(),
+            warnings: record.warnings.clone(),
         });
         let stepped = Stepped { record, life: after.life, due: after.due, request, cleared, edition: None };
         Ok(done(vec![Event::Stepped(Box::new(stepped))], reply))

@@ -74,6 +74,7 @@ impl Case {
         if !(1..=REQUESTS_MAX).contains(&request.kinds.len()) {
             return Err(refuse(FIELD_INVALID).with("requests", format!("1 to {REQUESTS_MAX} of them")));
         }
+        let service = self.known_service(context.dated())?;
         let kinds = request.kinds.iter().map(|code| self.requestable(code, context.dated()));
         let kinds = kinds.collect::<Result<Vec<_>, _>>()?;
         // Refuse duplicates, so that two tabs or two officers cannot, say, register one account twice.
@@ -91,7 +92,7 @@ impl Case {
             .map(|(module, kind)| RequestSpec { channel: module.channel.clone(), kind: kind.code.clone() });
         let is_for_result = self.has_result_kinds()
             && (matches!(state, State::Accepted | State::AtAuthority) || self.has_lost_its_result(context))
-            && matches!(&request.kinds[..], [code] if self.service(context.dated()).is_some_and(|service| service.details.result_kinds().any(|own| own == code)));
+            && matches!(&request.kinds[..], [code] if service.details.result_kinds().any(|own| own == code));
         let ask = GroupSpec {
             code: if is_for_result { RESULT_GROUP } else { DESK_GROUP }.to_owned(),
             title: Text::default(),

@@ -10,6 +10,7 @@ use crate::{
     entity::{Context, Decision, Refusal},
     exchange::Outcome,
     kinds::DataKind,
+    mutants::{self, Fault},
     refusal::{ASK_UNKNOWN, REQUEST_UNCHECKED, refuse},
     typed::name_key,
     validators::expect_text,
@@ -95,7 +96,7 @@ impl Case {
             Checked::Unknown(why) => Some(format!("{} {}", why.reason, why.details["ask"])),
             Checked::Yes(_) | Checked::No => None,
         });
-        warnings.collect()
+        warnings.filter(|_| !mutants::is_active(Fault::PassUnchecked)).collect()
     }
 
     pub(crate) fn waive_request(
