@@ -18,7 +18,7 @@ fn facts(case: &Case, catalogue: Dated<'_>) -> String {
 /// Counts the places where a case tells its staff that something is unsure.
 fn doubts(case: &Case) -> usize {
     let warnings =
-        case.steps().map(|record| record.warnings.len()).sum::<usize>() + case.head().warnings.len();
+        case.all_steps().map(|record| record.warnings.len()).sum::<usize>() + case.head().warnings.len();
     let is_provisional =
         case.head().due.as_ref().is_some_and(|due| due.deadlines.ready.provisional.is_some());
     warnings + case.comments().len() + usize::from(is_provisional)

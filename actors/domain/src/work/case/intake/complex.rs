@@ -284,7 +284,10 @@ impl Case {
                 expect_text("reason", "Причина", reason, check::LINE_MAX)?;
                 let start = Some(check::today(&self.root.office, context));
                 let links = Links { start, waived: Some(reason.clone()), ..self.links().clone() };
-                Ok(self.with_new_start(changed(Change::Waived, links), context))
+                let decision = changed(Change::Waived, links);
+                // The term starts now, so a year without a calendar is refused as it is at an acceptance.
+                self.after(&decision, context).recount(context)?;
+                Ok(self.with_new_start(decision, context))
             }
         }
     }
