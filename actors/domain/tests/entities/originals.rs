@@ -48,7 +48,7 @@ enum Act {
     Renumber,
     AddOwnOriginal,
     Record(Holder),
-    Continue,
+    Continue { is_batch: bool },
     Carry,
 }
 
@@ -68,7 +68,7 @@ fn act() -> impl Strategy<Value = Act> {
         1 => Just(Act::Renumber),
         1 => Just(Act::AddOwnOriginal),
         4 => prop::sample::select(vec![Centre, Recipient, Authority, Kept, Lost]).prop_map(Act::Record),
-        4 => Just(Act::Continue),
+        4 => any::<bool>().prop_map(|is_batch| Act::Continue { is_batch }),
         1 => Just(Act::Carry),
     ]
 }
@@ -272,7 +272,7 @@ impl Office {
                     ledger::Command::Move { items: vec![SHARED], to, note: reason, seen, twin: 0 }.into(),
                 )
             }
-            Act::Continue => self.continue_annulled(id),
+            Act::Continue { is_batch } => self.continue_annulled(id, 1 + usize::from(is_batch)),
             Act::Carry => self.carry(id),
             Act::Unclaim => false,
         };
@@ -311,21 +311,27 @@ impl Office {
         true
     }
 
-    fn continue_annulled(&mut self, id: &str) -> bool {
+    fn continue_annulled(&mut self, id: &str, size: usize) -> bool {
         let old = self.case(id).clone();
         let Some(row) = old.document_of(SHARED).filter(|_| old.is_annulled() && self.is_tracked) else {
             return false;
         };
-        if self.ids.len() == CASES_MAX {
+        if self.ids.len() + size > CASES_MAX {
             return false;
         }
-        let draft = self.draft("", &row.reference);
-        let plan = old.plan_move(self.case(&draft), self.world.dated()).unwrap();
-        assert!(self.run(("operator", HOME.1), plan));
-        let accept = vec![(draft.clone(), Command::Advance { step: Step::Accept })];
+        let batch = if size > 1 { format!("after-{}", self.world.now_ms) } else { String::new() };
+        let drafts = Vec::from_iter((0..size).map(|_| self.draft(&batch, &row.reference)));
+        for draft in &drafts {
+            let plan = self.case(id).plan_move(self.case(draft), self.world.dated()).unwrap();
+            assert!(self.run(("operator", HOME.1), plan));
+        }
+        let related = Vec::from_iter(drafts.iter().map(|id| self.case(id).clone()));
+        let intent =
+            Intent { step: Step::Accept, with: drafts[1..].to_vec(), ticks: None, needed: String::new() };
+        let accept = related[0].plan_step(intent, &related).unwrap();
         let is_accepted = self.run(("operator", HOME.1), accept);
         assert_eq!(is_accepted, matches!(self.holder, Holder::Centre | Holder::Authority), "accepted");
-        self.ids.extend(is_accepted.then_some(draft));
+        self.ids.extend(drafts.into_iter().filter(|_| is_accepted));
         is_accepted
     }
 

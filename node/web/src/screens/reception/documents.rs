@@ -262,7 +262,7 @@ fn added(fields: &Fields, n: usize) -> Row {
 }
 
 /// Returns the numbers and dates that the parties' fields give for a kind of document.
-fn cited(code: &str, parties: &[Fields]) -> String {
+pub fn cited(code: &str, parties: &[Fields]) -> String {
     parties.iter().filter_map(|party| known_reference(code, party)).collect::<Vec<_>>().join("; ")
 }
 

@@ -160,39 +160,31 @@ pub fn payments_of(case: &v1::Case) -> Vec<v1::CasePayment> {
     }
 }
 
-/// The form's field with the payment that the reception's cases had when the form was rendered.
+/// The fields in which a clerk states the fee and its payment.
+pub const FIELDS: [&str; 5] = ["fee_reference", "fee_paid", "fee_checked", "fee_exemption", "fee_assessed"];
+/// The hidden fields with the digests of what the cases had stored, and of what the form showed, when it was rendered.
 const STORED: &str = "fee_stored";
-/// The hidden field with [`Note::payment_details`] at that time.
-const STORED_DETAILS: &str = "fee_stored_details";
-pub const DETAILS: [&str; 3] = ["fee_paid", "fee_checked", "fee_exemption"];
+const SHOWN: &str = "fee_shown";
 
-/// Keeps a posted form from removing or replacing a payment that another tab has stored since. A form that says nothing new loses
-/// its payment's fields, and one that names another payment is refused.
+fn digest_of(fields: &Fields) -> String {
+    forms::digest(format!("{:?}", FIELDS.map(|name| fields.get(name))))
+}
+
+/// Keeps a posted form from undoing what another tab has stored about the fee since. If the clerk has typed nothing about the fee,
+/// the form loses those fields. If they have typed something else, it is refused.
 pub fn keep_unseen(l: Language, draft: &Fields, posted: &mut Fields) -> PageResult<()> {
-    let note = Note::of(draft);
-    let (stored, typed) = (note.payment(), posted.get("fee_reference"));
-    let seen = posted.iter().find(|(name, _)| *name == STORED).map(|(_, seen)| seen);
-    let is_unseen =
-        seen.is_some_and(|seen| !stored.is_empty() && !is_same(seen, stored) && !is_same(typed, stored));
-    let is_another = is_unseen && !typed.is_empty() && seen.is_some_and(|seen| !is_same(seen, typed));
-    let has_other_details = !stored.is_empty()
-        && is_same(typed, stored)
-        && posted.has(STORED_DETAILS)
-        && posted.get(STORED_DETAILS) != note.payment_details()
-        && DETAILS.iter().any(|name| posted.has(name) && posted.get(name) != draft.get(name));
-    if is_another || has_other_details {
-        let text = format!(
-            "{} {stored}. {}",
+    let is_outdated = posted.has(STORED) && posted.get(STORED) != Note::of(draft).fee_digest();
+    if is_outdated && digest_of(posted) != posted.get(SHOWN) && digest_of(posted) != digest_of(draft) {
+        return Err(PageError::new(
+            l,
             l.t(
-                "Пока страница была открыта, в деле записан платёж",
-                "Since this page was opened, the case has got the payment"
+                "Пока страница была открыта, оплату или льготу в деле изменили. Обновите страницу и проверьте оплату.",
+                "The case's payment or exemption has changed since this page was opened. Reload the page and check the payment.",
             ),
-            l.t("Обновите страницу и проверьте оплату.", "Reload the page and check the payment."),
-        );
-        return Err(PageError::new(l, text));
+        ));
     }
-    let is_payment = |name: &str| ["fee_reference", "fee_paid", "fee_checked"].contains(&name);
-    posted.retain(|name, _| name != STORED && name != STORED_DETAILS && !(is_unseen && is_payment(name)));
+    let is_about_fee = |name: &str| FIELDS.contains(&name) || name == "fee_basis";
+    posted.retain(|name, _| name != STORED && name != SHOWN && !(is_outdated && is_about_fee(name)));
     Ok(())
 }
 
@@ -406,8 +398,8 @@ pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Html
                 0 if fee.assessed_above.is_some() => (l.t("зависит от стоимости", "it depends on the value")),
                 full => (roubles(full * batch::count(draft, service))),
             } }
-            input type="hidden" name=(STORED) value=(Note::of(draft).payment());
-            input type="hidden" name=(STORED_DETAILS) value=(Note::of(draft).payment_details());
+            input type="hidden" name=(STORED) value=(Note::of(draft).fee_digest());
+            input type="hidden" name=(SHOWN) value=(digest_of(draft));
             (counted(l, &payment))
             @if fee.assessed_above.is_some() {
                 details open[fee.kopecks == 0 || draft.has("fee_assessed")] {

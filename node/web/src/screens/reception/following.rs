@@ -52,10 +52,11 @@ impl Note {
         self.0.get("payment")
     }
 
-    /// Returns a digest of that payment's sum and tick, and of the exemption, as the cases have them.
-    pub fn payment_details(&self) -> String {
+    /// Returns a digest of all that the cases have stored about their fee.
+    pub fn fee_digest(&self) -> String {
         let noted = self.0.within(DIGEST);
-        crate::forms::digest(super::fee::DETAILS.map(|name| noted.get(name)).join(" "))
+        let fields = super::fee::FIELDS.map(|name| noted.get(name));
+        crate::forms::digest(format!("{:?}", (fields, self.payment(), self.other_kopecks(), self.assessed())))
     }
 
     /// Returns the sum of the cases' other payments that count.

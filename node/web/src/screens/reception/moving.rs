@@ -52,7 +52,8 @@ pub async fn documents(reception: &Reception, chosen: &v1::Service) -> PageResul
         tokio::try_join!(visits::case(&reception.signed, id), case::of(&reception.signed, id))?;
     expect_unblocked(reception, &old)?;
     let (listed, _) = service::with_form(&reception.signed, &old.service, Some(old.edition)).await?;
-    let mut scans = BTreeMap::new();
+    let (mut scans, old_parties) =
+        (BTreeMap::new(), Vec::from_iter(old.applicants.iter().map(people::write)));
     // A paper that nobody gets back would become an original to return, if the new service does not list its kind.
     let is_copied = |kind: &str| {
         ![APPLICATION, RESULT].contains(&kind)
@@ -69,6 +70,8 @@ pub async fn documents(reception: &Reception, chosen: &v1::Service) -> PageResul
         fields.merge(
             documents::row_of(document, if name.is_empty() { &document.kind } else { name }).under(&row),
         );
+        // The row then follows a correction or a replacement of the party whose document it cites.
+        fields.put(&format!("{row}cited"), &documents::cited(&document.kind, &old_parties));
         scans.extend(
             scanned
                 .iter()

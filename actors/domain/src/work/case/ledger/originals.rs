@@ -9,13 +9,13 @@
 //! An ended case keeps an old reference, because a change would start its retention term again.
 
 use super::{
-    Command as Ledger,
+    Command as Ledger, Topic,
     custody::{Holder, Item, STILL_TO_SEND},
     moves::conflict,
     plans::Plan,
 };
 use crate::{
-    case::{Case, Command, State, StepKind},
+    case::{Case, Command, DocumentHandling, State, StepKind, amend},
     catalogue::Dated,
     entity::Refusal,
     transfer::{LineStatus, Purpose},
@@ -48,6 +48,10 @@ struct Row<'a> {
 impl<'a> Row<'a> {
     fn of(case: &'a Case, item: Item) -> Option<Self> {
         Some(Self { case, after: case, item, holder: case.holder(item)? })
+    }
+
+    const fn number(&self) -> u32 {
+        if let Item::Document(number) = self.item { number } else { 0 }
     }
 
     fn is(&self, other: &Self) -> bool {
@@ -137,8 +141,7 @@ impl<'a> Row<'a> {
     }
 
     fn referring_to(&self, keeper: &Self) -> Option<(String, Command)> {
-        let twin = if let Item::Document(number) = keeper.item { number } else { 0 };
-        self.moved(Holder::Case(keeper.case.id.to_string()), "", twin)
+        self.moved(Holder::Case(keeper.case.id.to_string()), "", keeper.number())
     }
 }
 
@@ -178,24 +181,35 @@ impl<'a> Paper<'a> {
 
     /// Returns the changed case's row afterwards, if the change has moved the paper.
     fn news(&self) -> Option<Row<'a>> {
+        // A correction says that the paper was only shown, so the applicant has had it all along.
+        let row = self.own.after.document_of(self.own.item);
+        if self.own.holder == Holder::Centre && row.is_some_and(|row| row.handling == DocumentHandling::Shown)
+        {
+            return Some(Row { holder: Holder::Recipient, ..self.own.clone() });
+        }
         let holder = self.own.after.holder(self.own.item).filter(|_| self.own.stays())?;
         let is_news = holder != self.own.holder && (is_held(&holder) || is_gone(&holder));
         // A row that was entered separately, or copied, knows less than one whose paper has gone to the authority.
         let is_elsewhere = (self.own.is_leaving() || self.is_accepted_now())
             && self.others.iter().any(|row| matches!(row.holder, Holder::Authority | Holder::Kept));
-        // A service on the spot returns its papers as it is accepted, but not one that an open case keeps.
+        // A service on the spot returns its papers as it is accepted, but not one that an open case counts on.
         let is_in_use =
-            self.is_accepted_now() && self.others.iter().any(|row| row.is_open() && is_held(&row.holder));
+            self.is_accepted_now() && self.others.iter().any(|row| row.is_open() && !is_gone(&row.holder));
         (is_news && !is_elsewhere && !is_in_use).then(|| Row { holder, ..self.own.clone() })
     }
 
     /// Returns the row that knows where the paper is. Rows disagree only if they were entered separately, or if their cases have ended.
     fn best_informed(&self) -> Option<&Row<'a>> {
-        // A draft's row is only a copy of the others.
-        let rows = self.rows().filter(|row| !(row.is(&self.own) && self.is_accepted_now()));
+        // A draft's row is only a copy of the others, until an accepted case refers to it.
+        let is_accepted = |row: &&Row<'_>| row.case.root.due.is_some();
+        let is_copy = |row: &Row<'_>| {
+            !is_accepted(&row) && !self.rows().filter(is_accepted).any(|one| one.refers_to(row.case))
+        };
+        let rows = self.rows().filter(|row| !(row.is(&self.own) && is_copy(row)));
         rows.filter(|row| is_held(&row.holder) || is_gone(&row.holder)).max_by_key(|row| {
             let is_keeper = is_held(&row.holder);
             (
+                !is_copy(row),
                 is_keeper,
                 matches!(row.holder, Holder::Authority | Holder::Kept),
                 is_keeper && self.rows().any(|one| one.refers_to(row.case)),
@@ -216,6 +230,10 @@ impl<'a> Paper<'a> {
         if keeper.is_open() || keeper.stays() && has_left_desk {
             return None;
         }
+        // The paper must come back to the case that has asked for it.
+        if keeper.stays() && keeper.holder == Holder::Authority && keeper.case.note(Topic::Recall).is_some() {
+            return None;
+        }
         // A case that had ended before keeps the paper until somebody fetches it: for a case that joins, or that leaves for the authority.
         let joins = self.is_accepted_now() || !self.own.case.is_open() && self.own.is_open();
         if !keeper.case.is_open() && keeper.stays() && !joins && !self.own.is_leaving() {
@@ -224,7 +242,14 @@ impl<'a> Paper<'a> {
         let others = self.rows().filter(|row| !row.is(keeper) && row.stays());
         let able = others.clone().filter(|row| row.is_open() && row.can_take(keeper, self.catalogue));
         let heir = able.min_by_key(|row| {
-            (!row.is_leaving(), !row.after.awaits_transfer(), row.after.set_holder() != keeper.holder)
+            // A draft is among the rows if a joint acceptance has chosen it as the keeper.
+            let is_chosen = row.after.state() == State::Draft;
+            (
+                !is_chosen,
+                !row.is_leaving(),
+                !row.after.awaits_transfer(),
+                row.after.set_holder() != keeper.holder,
+            )
         });
         // Somebody must go on accounting for a paper that its keeper forgets.
         heir.or_else(|| others.filter(|_| !keeper.stays()).min_by_key(|row| !row.is_open()))
@@ -283,6 +308,30 @@ impl<'a> Paper<'a> {
         Ok(plan)
     }
 
+    /// Plans that the open cases' rows get the number that a clerk has corrected in this one, because one paper has one number.
+    /// A correction of the parties reaches those cases by itself.
+    fn plan_number(&self) -> Plan {
+        let own = &self.own;
+        let number = |case: &'a Case, item| case.document_of(item).map(|row| &row.reference);
+        let is_corrected = own.stays()
+            && number(own.case, own.item) != number(own.after, own.item)
+            && own.case.applicants == own.after.applicants;
+        let reference = number(own.after, own.item);
+        let behind = self
+            .others
+            .iter()
+            .filter(|row| is_corrected && row.is_open() && number(row.case, row.item) != reference);
+        let corrections = behind.map(|row| {
+            let edit = amend::DocumentEdit { reference: reference.cloned(), ..Default::default() };
+            let action = amend::Action::CorrectDocument { document: row.number(), edit };
+            row.case.order(Command::Amend(Box::new(amend::Request {
+                action,
+                reason: AS_IN_LINKED_CASE.to_owned(),
+            })))
+        });
+        corrections.collect()
+    }
+
     /// Returns an open case that needs the paper which the changed case, after its end, gives back to the applicant.
     fn needed_by(&self) -> impl Iterator<Item = &'a Case> {
         let is_returned = !self.own.case.is_open()
@@ -305,7 +354,10 @@ impl Case {
             && (self.is_open() != after.is_open()
                 || self.set_holder() != after.set_holder()
                 || self.originals().ne(after.originals())
-                || self.originals().any(|item| self.holder(item) != after.holder(item)))
+                || self.originals().any(|item| {
+                    self.holder(item) != after.holder(item)
+                        || self.document_of(item) != after.document_of(item)
+                }))
     }
 
     /// Plans that all cases agree on where this one's originals are once it has changed to `after`. `can_reach` says whether the
@@ -336,6 +388,7 @@ impl Case {
                 );
             }
             plan.extend(paper.plan()?);
+            plan.extend(paper.plan_number());
         }
         Ok(plan)
     }
@@ -348,6 +401,11 @@ impl Case {
     /// Plans that a draft which is accepted together with this one refers to it for their originals.
     pub(super) fn plan_keeping_for(&self, draft: &Self) -> Plan {
         self.rows_with(draft).filter_map(|(own, twin)| twin.referring_to(&own)).collect()
+    }
+
+    /// Returns true if the other case accounts for this one's original, which lies in the centre.
+    pub(super) fn has_original_in(&self, item: Item, other: &Self) -> bool {
+        self.rows_with(other).any(|(own, twin)| own.item == item && twin.holder == Holder::Centre)
     }
 
     /// Plans that another case, which is handed out together with this one, takes over the originals that lie at the desk.

@@ -68,10 +68,10 @@ impl Case {
     /// Plans a step that the clerk takes in several cases. `related` are the other cases of the batch.
     pub fn plan_step(&self, intent: Intent, related: &[Self]) -> Result<Plan, Refusal> {
         let (Intent { step, with, ticks, needed }, mut plan) = (intent, Plan::new());
-        let mut returned =
-            ticks.iter().flat_map(|own| &own.returned).map(|number| self.holder(Item::Document(*number)));
-        if returned.any(|holder| match holder {
-            Some(Holder::Case(id)) => !with.contains(&id),
+        let mut returned = ticks.iter().flat_map(|own| &own.returned).map(|number| Item::Document(*number));
+        let handed_out = related.iter().filter(|one| with.iter().any(|id| id == one.id()));
+        if returned.any(|item| match self.holder(item) {
+            Some(Holder::Case(_)) => !handed_out.clone().any(|other| self.has_original_in(item, other)),
             holder => matches!(holder, Some(Holder::Authority | Holder::Kept | Holder::Lost)),
         }) {
             return conflict(

@@ -190,6 +190,10 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
             if tried.is_err() && after.erased.is_some() {
                 break;
             }
+            // Ignored: a row that the clerk could not correct by hand either must not keep the other one wrong.
+            if tried.is_err() && matches!(order.command, Command::Amend(_)) {
+                continue;
+            }
             let changed = tried.map_err(|refusal| {
                 Stop::Forbidden(if order.by_node || order.case == before.id() {
                     Refusal { details: BTreeMap::new(), ..refusal }

@@ -8,6 +8,9 @@ use crate::{
     case::{Case, Document, check::OTHER},
     catalogue::Dated,
 };
+use jiff::civil::Date;
+use okno_application::documents::PASSPORT;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A test of whether this case's row and another's are the same paper.
 type Likeness<'a> = &'a dyn Fn(&Document, &Document) -> bool;
@@ -15,7 +18,9 @@ type Likeness<'a> = &'a dyn Fn(&Document, &Document) -> bool;
 /// Returns true if a row's reference tells its paper from others. «б/н» and a bare date do not.
 fn is_number(reference: &str) -> bool {
     let rest = reference.trim_start_matches(|letter: char| !letter.is_ascii_digit());
-    !rest.is_empty() && okno_text::date(rest).is_none()
+    let is_date = !rest.chars().all(|letter| letter.is_ascii_digit())
+        && okno_text::date_until(rest, Date::MAX).is_some();
+    !rest.is_empty() && !is_date
 }
 
 impl Case {
@@ -48,12 +53,23 @@ impl Case {
         self.ledger().moves.iter().filter(|one| matches!(&one.to, Holder::Case(id) if id == other.id()))
     }
 
-    /// Returns the pairs of row numbers, here and in the other case, that this case's references have stored.
-    fn stored_twins<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = (u32, u32)> {
-        self.references_to(other).filter_map(|one| match one.items[..] {
-            [Item::Document(own)] if one.twin > 0 => Some((own, one.twin)),
+    /// Returns each row's number with every row that it is known to be: itself, and those that it has referred to, by case and number.
+    fn identities(&self) -> impl Iterator<Item = (u32, (&str, u32))> {
+        let referred = self.ledger().moves.iter().filter_map(|one| match (&one.items[..], &one.to) {
+            ([Item::Document(own)], Holder::Case(id)) if one.twin > 0 => {
+                Some((*own, (id.as_str(), one.twin)))
+            }
             _ => None,
-        })
+        });
+        // A row that was struck out keeps its number, and what has referred to it.
+        (1..=self.root.documents_last).map(|number| (number, (self.id(), number))).chain(referred)
+    }
+
+    /// Returns the pairs of row numbers, here and in the other case, that references have made one paper. That outlasts the erasure
+    /// of a third case to which both have referred.
+    fn stored_twins(&self, other: &Self) -> BTreeSet<(u32, u32)> {
+        let theirs = BTreeMap::from_iter(other.identities().map(|(number, identity)| (identity, number)));
+        self.identities().filter_map(|(own, identity)| Some((own, *theirs.get(&identity)?))).collect()
     }
 
     /// Returns true if `row` may have referred to `theirs` below feature level 12, when a reference named only the case.
@@ -90,9 +106,7 @@ impl Case {
 
     /// Pairs this case's originals with the rows that list the same papers in another. Only a move needs the `catalogue`.
     pub(super) fn twins_in(&self, other: &Self, catalogue: Option<Dated<'_>>) -> Vec<(Item, Item)> {
-        let stored = Vec::from_iter(
-            self.stored_twins(other).chain(other.stored_twins(self).map(|(theirs, own)| (own, theirs))),
-        );
+        let stored = self.stored_twins(other);
         // A row whose twin was struck out does not pair with a stranger, but with one that has its number.
         let is_free = |own: &Document, theirs: &Document| {
             stored.iter().all(|pair| pair.0 != own.number && pair.1 != theirs.number)
@@ -130,9 +144,12 @@ impl Case {
                     && own.reference == theirs.reference
                     && is_number(&own.reference)
             },
-            // The clerk has added the number that one of the rows lacked. Two different numbers are two papers.
+            // The clerk has added the number that one of the rows lacked. Two different numbers are two papers, except in the row of a
+            // passport, which follows the corrected details of its holder.
             &|own, theirs| {
-                is_moved(own, theirs) && !(is_number(&own.reference) && is_number(&theirs.reference))
+                is_moved(own, theirs)
+                    && (!(is_number(&own.reference) && is_number(&theirs.reference))
+                        || own.kind == PASSPORT && self.shares_party_with(other))
             },
             &|own, theirs| is_linked(own, theirs) && has_same_name(own, theirs),
             &|own, theirs| is_linked(own, theirs) && own.reference == theirs.reference,
