@@ -372,6 +372,43 @@ impl Office {
     }
 }
 
+#[test]
+fn a_revoked_sending_has_not_shown_the_paper_to_the_authority() {
+    let mut office = Office::new(4, true);
+    let [keeper, mistaken, last, sent] = <[String; 4]>::try_from(office.ids.clone()).unwrap();
+    office.take(&sent, &Act::Send);
+    office.take(&keeper, &Act::Withdraw);
+    let is_heir = office.case(&mistaken).holder(SHARED) == Some(Holder::Centre);
+    let (mistaken, last) = if is_heir { (mistaken, last) } else { (last, mistaken) };
+    for act in [Act::Send, Act::Revoke, Act::Withdraw] {
+        office.take(&mistaken, &act);
+    }
+    office.take(&last, &Act::Withdraw);
+    assert_eq!(office.case(&sent).holder(SHARED), Some(Holder::Centre));
+    assert!(office.case(&sent).must_follow(SHARED));
+}
+
+#[test]
+fn a_corrected_number_reaches_a_case_that_the_clerk_cannot_work_on() {
+    let mut office = Office::new(2, true);
+    let [home, far] = <[String; 2]>::try_from(office.ids.clone()).unwrap();
+    assert!(office.carry(&far));
+    office.take(&far, &Act::Renumber);
+    for id in [far, home] {
+        assert_eq!(office.case(&id).document_of(SHARED).unwrap().reference, "№ 7");
+    }
+}
+
+#[test]
+fn a_row_that_becomes_another_paper_keeps_its_number_to_itself() {
+    let mut office = Office::new(2, true);
+    let [first, second] = <[String; 2]>::try_from(office.ids.clone()).unwrap();
+    let edit =
+        DocumentEdit { kind: Some("other".into()), reference: Some("№ 7".into()), ..Default::default() };
+    assert!(office.give(&second, amend(Action::CorrectDocument { document: 1, edit })));
+    assert_eq!(office.case(&first).document_of(SHARED).unwrap().reference, "");
+}
+
 proptest! {
     #[test]
     fn every_case_agrees_on_where_a_shared_original_is(

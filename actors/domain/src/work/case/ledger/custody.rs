@@ -131,11 +131,16 @@ impl Case {
         if let Item::Document(number) = item { get(&self.documents, number).map(|one| &**one) } else { None }
     }
 
-    /// Returns a paper's latest move in force.
-    pub fn last_move(&self, item: Item) -> Option<&Move> {
-        self.ledger().moves.iter().rfind(|one| {
+    /// Returns a paper's moves, without those of revoked steps.
+    pub(super) fn moves_in_force(&self, item: Item) -> impl DoubleEndedIterator<Item = &Move> {
+        self.ledger().moves.iter().filter(move |one| {
             one.items.contains(&item) && (one.cause != Cause::Step || get(&self.steps, one.step).is_some())
         })
+    }
+
+    /// Returns a paper's latest move in force.
+    pub fn last_move(&self, item: Item) -> Option<&Move> {
+        self.moves_in_force(item).next_back()
     }
 
     /// Returns who holds a paper, or `None` if the case has no such paper. A further copy counts until the authority has decided.

@@ -15,7 +15,7 @@ use super::{
     plans::Plan,
 };
 use crate::{
-    case::{Case, Command, DocumentHandling, State, StepKind, amend},
+    case::{Case, Command, DocumentHandling, State, StepKind, amend, check::OTHER},
     catalogue::Dated,
     entity::Refusal,
     transfer::{LineStatus, Purpose},
@@ -52,6 +52,12 @@ impl<'a> Row<'a> {
 
     const fn number(&self) -> u32 {
         if let Item::Document(number) = self.item { number } else { 0 }
+    }
+
+    /// Returns the row's kind after the change, and the name that a clerk has given to a paper of no listed kind.
+    fn description(&self) -> Option<(&'a str, &'a str)> {
+        let row = self.after.document_of(self.item)?;
+        Some((&row.kind, if row.kind == OTHER { &row.note } else { "" }))
     }
 
     fn is(&self, other: &Self) -> bool {
@@ -95,8 +101,7 @@ impl<'a> Row<'a> {
         if matches!(self.holder, Holder::Authority | Holder::Kept) {
             return Some(i64::MAX);
         }
-        let moves =
-            Vec::from_iter(self.case.ledger().moves.iter().filter(|one| one.items.contains(&self.item)));
+        let moves = Vec::from_iter(self.case.moves_in_force(self.item));
         if let Some(sent) = moves.iter().rposition(|one| matches!(one.to, Holder::Authority | Holder::Kept)) {
             return moves.get(sent + 1).map(|next| next.stamp.at_ms);
         }
@@ -309,7 +314,7 @@ impl<'a> Paper<'a> {
     }
 
     /// Plans that the open cases' rows get the number that a clerk has corrected in this one, because one paper has one number.
-    /// A correction of the parties reaches those cases by itself.
+    /// A correction of the parties reaches those cases by itself. A row that now describes another paper keeps its number to itself.
     fn plan_number(&self) -> Plan {
         let own = &self.own;
         let number = |case: &'a Case, item| case.document_of(item).map(|row| &row.reference);
@@ -321,7 +326,7 @@ impl<'a> Paper<'a> {
             .others
             .iter()
             .filter(|row| is_corrected && row.is_open() && number(row.case, row.item) != reference);
-        let corrections = behind.map(|row| {
+        let corrections = behind.filter(|row| row.description() == own.description()).map(|row| {
             let edit = amend::DocumentEdit { reference: reference.cloned(), ..Default::default() };
             let action = amend::Action::CorrectDocument { document: row.number(), edit };
             row.case.order(Command::Amend(Box::new(amend::Request {

@@ -4,7 +4,10 @@
 use super::{Command as Ledger, claims::Claimants, plans::Plan};
 use crate::{
     access,
-    case::{Case, Command, Lifecycle, State},
+    case::{
+        Case, Command, Lifecycle, State,
+        amend::{Action, DocumentEdit},
+    },
     entity::{Context, Entity, EntityRef, Kind, Origin, Principal, Refusal, Serves},
     level,
     transfer::{self, Purpose, Transfer},
@@ -85,6 +88,20 @@ impl Command {
                 )
             }
             Self::ChooseNotices(_) => true,
+            // Only the number of a shared original follows.
+            Self::Amend(request) => matches!(
+                &request.action,
+                Action::CorrectDocument {
+                    edit: DocumentEdit {
+                        kind: None,
+                        form: None,
+                        sheets: None,
+                        note: None,
+                        reference: Some(_)
+                    },
+                    ..
+                }
+            ),
             _ => false,
         }
     }
@@ -190,7 +207,7 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
             if tried.is_err() && after.erased.is_some() {
                 break;
             }
-            // Ignored: a row that the clerk could not correct by hand either must not keep the other one wrong.
+            // Ignored: nobody may correct the row of a decided case, or one that a system has sent. That must not keep this one wrong.
             if tried.is_err() && matches!(order.command, Command::Amend(_)) {
                 continue;
             }
