@@ -300,8 +300,7 @@ impl Case {
         }
         let place = self.term_context(context.dated())?;
         if of != StepKind::HandOut {
-            earlier.root.life =
-                earlier.rebuilt_life(last.from, &place).ok_or_else(|| refuse(STEP_IRREVOCABLE))?;
+            earlier.root.life = earlier.rebuilt_life(last.from, &place)?;
         }
         if let (Step::Extend(extension), Some(due)) = (&last.step, &mut earlier.root.due) {
             due.deadlines = extension.before.clone();
@@ -324,13 +323,13 @@ impl Case {
     }
 
     /// Rebuilds the data of `state` from the step in force that led to it.
-    fn rebuilt_life(&self, state: State, place: &TermContext<'_>) -> Option<Lifecycle> {
+    fn rebuilt_life(&self, state: State, place: &TermContext<'_>) -> Result<Lifecycle, Refusal> {
         match state {
-            State::Draft => return Some(Lifecycle::Draft),
+            State::Draft => return Ok(Lifecycle::Draft),
             State::Accepted | State::Interagency if self.blocking() > 0 => {
-                return Some(Lifecycle::Interagency);
+                return Ok(Lifecycle::Interagency);
             }
-            State::Accepted | State::Interagency => return Some(Lifecycle::Accepted),
+            State::Accepted | State::Interagency => return Ok(Lifecycle::Accepted),
             _ => {}
         }
         let imported = self.imported().map(|imported| imported.life.clone());
@@ -339,16 +338,17 @@ impl Case {
         // A resumption keeps the time at which the case went to the authority.
         let entry =
             entries.clone().find(|(_, record)| record.step.kind() != StepKind::Resume).or(entries.next());
-        let Some((_, entry)) = entry else { return imported.filter(|life| life.state() == state) };
+        let Some((_, entry)) = entry else {
+            return imported.filter(|life| life.state() == state).ok_or_else(|| refuse(STEP_IRREVOCABLE));
+        };
         let is_refusal = self.history().any(|record| record.to == State::Refused);
         let (since_ms, outcome) =
             (entry.stamp.at_ms, if is_refusal { Outcome::Refusal } else { Outcome::Result });
         let since = place.date(since_ms);
-        Some(match entry.step.clone() {
+        Ok(match entry.step.clone() {
             Step::SendToAuthority { .. } | Step::Resume { .. } => Lifecycle::AtAuthority { since_ms },
             Step::Suspend { reason, term } => {
-                // Ignored: without a calendar, the suspension has no last day until it is ended.
-                let until = term.and_then(|term| place.last_day(&term, since).ok());
+                let until = term.map(|term| place.last_day(&term, since)).transpose()?;
                 Lifecycle::Suspended(Suspension { from: entry.from, reason, since, until })
             }
             // The recalculation fills in the last day of storage.
@@ -360,7 +360,7 @@ impl Case {
                 Lifecycle::Withdrawn { reason }
             }
             Step::MarkUnclaimed => Lifecycle::Unclaimed { since_ms, outcome },
-            other => return decided(&other),
+            other => decided(&other).ok_or_else(|| refuse(STEP_IRREVOCABLE))?,
         })
     }
 

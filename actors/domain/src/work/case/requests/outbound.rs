@@ -242,6 +242,8 @@ impl Case {
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         known(self)?;
+        // The service says whether a result follows once nothing is awaited.
+        self.known_service(context.dated())?;
         let found = self.group_list().iter().find(|(own, _)| *own == number);
         let asking = found
             .map(|(_, asking)| asking)
