@@ -30,6 +30,32 @@ pub async fn check_source(reception: &Reception) -> PageResult<()> {
     }
 }
 
+/// Returns true if the reception has scans of the annulled case, although one of that case's people is not among the `applicants`.
+pub async fn has_scans_of_stranger(reception: &Reception, applicants: &[v1::Applicant]) -> PageResult<bool> {
+    let id = reception.fields.get(COPIED_FROM);
+    if id.is_empty() {
+        return Ok(false);
+    }
+    let (before, now) =
+        (members(&visits::case(&reception.signed, id).await?.applicants), members(applicants));
+    if before.iter().all(|old| now.iter().any(|new| is_same_member(old, new))) {
+        return Ok(false);
+    }
+    Ok(Scans::of(reception).await?.shares_file_with(&case::of(&reception.signed, id).await?))
+}
+
+/// Returns the fields of each applicant and each representative.
+fn members(applicants: &[v1::Applicant]) -> Vec<Fields> {
+    let all = applicants.iter().map(people::write).flat_map(|all| [all.within(people::REPRESENTATIVE), all]);
+    all.filter(|one| !people::name(one).is_empty()).collect()
+}
+
+/// Returns true if the name or a number is the same, as it is after a corrected slip of the pen.
+fn is_same_member(old: &Fields, new: &Fields) -> bool {
+    visits::is_same(&people::name(old), &people::name(new))
+        || visits::NUMBERS.iter().any(|name| old.has(name) && visits::is_same(old.get(name), new.get(name)))
+}
+
 /// Returns the fields that begin the new reception.
 pub fn begin(case: &v1::Case) -> Fields {
     let mut fields =

@@ -73,6 +73,12 @@ impl Scans {
             .map(drop)
     }
 
+    /// Returns true if one of these scans has a file of the `others`.
+    pub fn shares_file_with(&self, others: &[Scan]) -> bool {
+        let mut own = self.of.values().flat_map(|scan| &scan.files);
+        own.any(|file| others.iter().flat_map(|scan| &scan.files).any(|other| other.id == file.id))
+    }
+
     pub fn has(&self, row: &str) -> bool {
         self.of.contains_key(row)
     }

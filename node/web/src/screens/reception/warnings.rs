@@ -56,6 +56,11 @@ impl Warnings {
                 "Another case has this payment too. Check that it covers both.",
             ),
             (
+                super::moving::has_scans_of_stranger(reception, &contents.applicants).await?,
+                "Сканы перенесены из прежнего дела, а одного из его участников в этом деле нет. Уберите чужие сканы на шаге «Документы».",
+                "The scans come from the earlier case, and one of its people is not in this one. Remove that person's scans under Documents.",
+            ),
+            (
                 is_stale,
                 "После печати данные изменились. Напечатайте заявление заново и дайте его подписать.",
                 "The data has changed since the printout. Print the application again, and have it signed.",
