@@ -122,6 +122,13 @@ impl Payment {
         self.due.saturating_sub(self.paid.saturating_add(self.other))
     }
 
+    /// Like [`Self::record`], for a case's ledger.
+    fn share(&self, n: usize, rests: &[u64]) -> v1::CasePayment {
+        let v1::RecordFeeRequest { reference, paid_kopecks, checked, .. } = self.record(n, rests);
+        let total_kopecks = if rests.len() > 1 { self.paid } else { 0 };
+        v1::CasePayment { reference, paid_kopecks, total_kopecks, checked }
+    }
+
     /// Returns the record for case `n` of those that have these unpaid `rests` without this payment.
     pub fn record(&self, n: usize, rests: &[u64]) -> v1::RecordFeeRequest {
         v1::RecordFeeRequest {
@@ -240,17 +247,18 @@ pub async fn store(
     has_other_cases: bool,
 ) -> PageResult<()> {
     let due = contents.payment.as_ref().map_or(0, |payment| payment.due) / now.cases.len() as u64;
-    let note = Note::of(&reception.fields);
-    let is_own = |reference: &str| is_same(reference, note.payment());
-    if shares::is_lopsided(&now.cases, due, is_own) {
+    let noted = Note::of(&reception.fields);
+    if shares::is_lopsided(&now.cases, due, |reference| is_same(reference, noted.payment())) {
         shares::carry(reception, &now.cases, &[]).await?;
     }
-    let has_carried = reception.fields.has(shares::CARRIED) && contents.payment.is_some();
-    if has_carried {
-        let typed = contents.payment.as_ref().map_or("", |payment| &payment.reference);
-        shares::place(reception, &now.cases, due, typed).await?;
+    let carrying = contents.payment.as_ref().filter(|_| reception.fields.has(shares::CARRIED));
+    let has_carried = carrying.is_some();
+    if let Some(typed) = carrying {
+        take_over(reception, typed, &now.cases, due).await?;
         now = Snapshot::read(reception).await?;
     }
+    let note = Note::of(&reception.fields);
+    let is_own = |reference: &str| is_same(reference, note.payment());
     let (signed, source) = (&reception.signed, reception.fields.get(super::moving::COPIED_FROM).to_owned());
     let stored = Paid::of(reception, &now.cases, note.payment()).own.unwrap_or_default();
     let exemption = now.cases[0].fee.as_ref().map_or("", |fee| &fee.exemption);
@@ -282,12 +290,10 @@ pub async fn store(
         Vec::from_iter(now.cases.iter().map(|case| due.saturating_sub(shares::held(case, is_replaced))));
     for (n, case_id) in now.cases.iter().map(|case| case.case_id.clone()).enumerate() {
         if let Some(payment) = payment {
-            let v1::RecordFeeRequest { reference, paid_kopecks, checked, .. } = payment.record(n, &rests);
-            let total_kopecks = if rests.len() > 1 { payment.paid } else { 0 };
             let request = v1::PutPaymentRequest {
                 meta: None,
                 case_id: case_id.clone(),
-                payment: Some(v1::CasePayment { reference, paid_kopecks, total_kopecks, checked }),
+                payment: Some(payment.share(n, &rests)),
                 replaces: note.payment().to_owned(),
                 exemption: Some(payment.exemption.clone())
                     .filter(|own| !own.is_empty() || !exemption.is_empty()),
@@ -318,6 +324,41 @@ pub async fn store(
         .iter()
         .for_each(|(name, text)| marks.set(name, text));
     reception.record_fields(marks).await
+}
+
+/// Moves the carried payments from the dropped cases to `cases`, which each owe `due`.
+async fn take_over(
+    reception: &mut Reception,
+    typed: &Payment,
+    cases: &[v1::Case],
+    due: u64,
+) -> PageResult<()> {
+    let placement = shares::place(reception, cases, due, &typed.reference).await?;
+    for request in placement.retyped {
+        reception.signed.call(request).await?;
+    }
+    // The typed payment may be refused, so the dropped cases give nothing up before it is entered. Its verdict and its exact shares
+    // are known only afterwards, when `store` enters it again.
+    if placement.takes_from_dropped && typed.errors.is_empty() && !typed.reference.is_empty() {
+        let note = Note::of(&reception.fields);
+        for (n, case) in cases.iter().enumerate() {
+            let request = v1::PutPaymentRequest {
+                case_id: case.case_id.clone(),
+                payment: Some(typed.share(n, &placement.rests)),
+                replaces: note.payment().to_owned(),
+                ..Default::default()
+            };
+            reception.signed.call(request).await?;
+        }
+        let assessed = note.assessed().to_owned();
+        let marks =
+            Snapshot::read(reception).await?.noted(reception, note.with_payment(&typed.reference, &assessed));
+        reception.record_fields(marks).await?;
+    }
+    for request in placement.moves {
+        reception.signed.call(request).await?;
+    }
+    Ok(())
 }
 
 /// Returns true if the reception's cases have a payment that another case holds, and that the typed one does not replace.

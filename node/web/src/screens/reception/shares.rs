@@ -150,9 +150,27 @@ fn have_common_party(one: &v1::Case, other: &v1::Case) -> bool {
     own.iter().any(|party| theirs.iter().any(|one| application::is_same_party(party, one)))
 }
 
-/// Enters the carried payments in `cases`, which each owe `due`, and takes them out of the dropped cases. The caller enters the
-/// payment that is `typed` in the draft.
-pub async fn place(reception: &Reception, cases: &[v1::Case], due: u64, typed: &str) -> PageResult<()> {
+/// The calls that move the carried payments to a reception's new cases, in the order in which they are made.
+#[derive(Default)]
+pub struct Placement {
+    /// The removals, from the new cases, of the payment that the clerk has typed again.
+    pub retyped: Vec<v1::PutPaymentRequest>,
+    /// The shares of the other payments. Their removals from the dropped cases come last, so that a case has each payment wherever
+    /// the submission is cut.
+    pub moves: Vec<v1::PutPaymentRequest>,
+    /// True if a dropped case gives something up.
+    pub takes_from_dropped: bool,
+    /// What each new case lacks afterwards.
+    pub rests: Vec<u64>,
+}
+
+/// Plans that the carried payments are entered in `cases`, which each owe `due`. The caller enters the payment that is `typed` in the draft.
+pub async fn place(
+    reception: &Reception,
+    cases: &[v1::Case],
+    due: u64,
+    typed: &str,
+) -> PageResult<Placement> {
     let (mut carried, own) =
         (Carried::of(&reception.fields), Note::of(&reception.fields).payment().to_owned());
     let dropped = dropped(reception).await?;
@@ -164,18 +182,22 @@ pub async fn place(reception: &Reception, cases: &[v1::Case], due: u64, typed: &
             carried.0.remove(&one.reference);
         }
     }
-    let put = async |case: &v1::Case, reference: &str, payment| {
-        let (case_id, replaces) = (case.case_id.clone(), reference.to_owned());
-        reception
-            .signed
-            .call(v1::PutPaymentRequest { case_id, replaces, payment, ..Default::default() })
-            .await
+    let put = |case: &v1::Case, reference: &str, payment| v1::PutPaymentRequest {
+        case_id: case.case_id.clone(),
+        replaces: reference.to_owned(),
+        payment,
+        ..Default::default()
     };
     let is_placed_later = |reference: &str| carried.has(reference) || fee::is_same(reference, &own);
     let mut rests = Vec::from_iter(cases.iter().map(|case| due.saturating_sub(held(case, is_placed_later))));
+    let mut placement = Placement::default();
     for (reference, sums) in carried.0.iter().filter(|(_, sums)| sums.kopecks > 0) {
         let total_kopecks = if cases.len() > 1 { sums.total.max(sums.kopecks) } else { sums.total };
-        let kopecks = if overlap(reference, typed) { 0 } else { sums.kopecks };
+        let (kopecks, calls) = if overlap(reference, typed) {
+            (0, &mut placement.retyped)
+        } else {
+            (sums.kopecks, &mut placement.moves)
+        };
         for (n, paid_kopecks) in split(kopecks, &rests).into_iter().enumerate() {
             let payment = v1::CasePayment {
                 reference: reference.clone(),
@@ -183,17 +205,17 @@ pub async fn place(reception: &Reception, cases: &[v1::Case], due: u64, typed: &
                 total_kopecks,
                 checked: sums.checked,
             };
-            put(&cases[n], reference, Some(payment)).await?;
+            calls.push(put(&cases[n], reference, Some(payment)));
             rests[n] = rests[n].saturating_sub(paid_kopecks);
         }
     }
-    // This comes last, so that a case has each payment wherever the submission is cut.
     for case in dropped.iter().filter(|case| !case.blocked) {
         for one in fee::payments_of(case).iter().filter(|one| carried.has(&one.reference)) {
-            put(case, &one.reference, None).await?;
+            placement.moves.push(put(case, &one.reference, None));
+            placement.takes_from_dropped = true;
         }
     }
-    Ok(())
+    Ok(Placement { rests, ..placement })
 }
 
 fn destination(service: &v1::Service) -> Option<Destination<'_>> {

@@ -229,8 +229,10 @@ impl Walk {
                     || case.reason == "Приём прерван" && was_draft(&case.case_id)
             };
             let is_filed = |case: &&v1::Case| !route.contains("/reception/") || !is_draft(case);
-            if page.status >= 400 && self.cases.iter().filter(is_filed).ne(before.iter().filter(is_filed)) {
-                self.fail(format!("a refusal changes a case: {route}"));
+            let [old, new] = [&before, &self.cases].map(|all| Vec::from_iter(all.iter().filter(is_filed)));
+            if page.status >= 400 && old != new {
+                let change = first_change(&format!("{old:#?}"), &format!("{new:#?}"));
+                self.fail(format!("a refusal changes a case: {route}: {change}"));
             }
         }
         // The next page is loaded only now, so that it does not depend on how far the background work has come.
@@ -327,4 +329,12 @@ fn empty_fields(refusal: &Page, form: &Form) -> Vec<(String, String)> {
         .iter()
         .filter(|one| named.contains(&one.name.as_str()) && form.shows(one) && form.is_empty(one));
     BTreeSet::from_iter(empty.map(|field| (field.name.clone(), ANY.to_owned()))).into_iter().collect()
+}
+
+/// Returns the first lines in which two printed values differ.
+fn first_change(old: &str, new: &str) -> String {
+    let same = old.lines().zip(new.lines()).take_while(|(old, new)| old == new).count();
+    let [old, new] =
+        [old, new].map(|text| Vec::from_iter(text.lines().skip(same).take(8).map(str::trim)).join(" "));
+    format!("`{old}` became `{new}`")
 }
