@@ -121,36 +121,52 @@ pub struct AgainForm {
 }
 
 /// Starts a new reception for another service, prefilled with the applicant of an existing case.
+///
+/// A reception that has begun goes on only if it is the one that this form would start. Any other may be another person's.
 pub async fn again(mut reception: Reception, Form(form): Form<AgainForm>) -> PageResult {
-    // If a reception has been started in the meantime, leave it unchanged.
-    if reception.fields.is_empty() {
-        let case = visits::case(&reception.signed, &form.case).await?;
-        moving::expect_unblocked(&reception, &case)?;
-        let mut fields = if case.annulled {
-            moving::begin(&case)
-        } else {
-            case.applicants.first().map(people::write).unwrap_or_default()
-        };
-        // A parent's authority is the child's certificate, which the form takes from the child's own fields.
-        let is_certificate = fields.get("rep_basis") == "parent"
-            && visits::is_same(fields.get("rep_poa_number"), fields.get("document"));
-        fields.retain(|name, _| !(name.starts_with("rep_poa_") && (is_certificate || form.another)));
-        fields.retain(|name, _| !form.another || name.starts_with(people::REPRESENTATIVE));
-        if form.complex {
-            fields.set("complex", case.case_id);
-            if let Some(location) = case.location {
-                fields.set(ISSUING_OFFICE, location.issuing_office);
-            }
-        }
+    if form.moving && reception.fields.get("moved_from") == form.case {
+        return Ok(Redirect::to("/reception").into_response());
+    }
+    let case = visits::case(&reception.signed, &form.case).await?;
+    moving::expect_unblocked(&reception, &case)?;
+    let fields = carried_over(&case, &form);
+    if reception.fields.is_empty() || reception.has_only_service() && !case.annulled {
         reception.save(&reception.base(), "", fields).await?;
-    } else if form.moving && reception.fields.get("moved_from") != form.case {
+    } else if form.moving || !has_begun_with(&reception, &fields, form.another) {
         return Err(PageError::new(
             reception.l,
             reception.l.t(
                 "Сначала закончите, отложите или прервите начатый приём.",
-                "Finish, park or break off the reception that you have begun.",
+                "Finish, park or abandon the reception that you have begun.",
             ),
         ));
     }
     Ok(Redirect::to("/reception").into_response())
+}
+
+/// Returns the fields that a new reception takes from an earlier case.
+fn carried_over(case: &v1::Case, form: &AgainForm) -> Fields {
+    let mut fields = if case.annulled {
+        moving::begin(case)
+    } else {
+        case.applicants.first().map(people::write).unwrap_or_default()
+    };
+    // A parent's authority is the child's certificate, which the form takes from the child's own fields.
+    let is_certificate = fields.get("rep_basis") == "parent"
+        && visits::is_same(fields.get("rep_poa_number"), fields.get("document"));
+    fields.retain(|name, _| !(name.starts_with("rep_poa_") && (is_certificate || form.another)));
+    fields.retain(|name, _| !form.another || name.starts_with(people::REPRESENTATIVE));
+    if form.complex {
+        fields.set("complex", case.case_id.clone());
+        if let Some(location) = &case.location {
+            fields.set(ISSUING_OFFICE, location.issuing_office.clone());
+        }
+    }
+    fields
+}
+
+/// Returns true if the reception has all these fields. For `another` applicant, it must not have one yet.
+fn has_begun_with(reception: &Reception, fields: &Fields, another: bool) -> bool {
+    let has_all = !fields.is_empty() && fields.iter().all(|(name, text)| reception.fields.get(name) == text);
+    has_all && (!another || people::name(&reception.fields).is_empty())
 }
