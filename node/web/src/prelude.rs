@@ -2,13 +2,13 @@
 
 pub(crate) use crate::{
     error::{PageError, PageResult, optional},
-    forms::{self, Control, Fields, Inputs, Posted, inputs},
+    forms::{self, Fields, Posted},
     roles::*,
     routing::{Pages, get, get_post, post},
     screens::{lists::every, url_with},
     ui::{
         Language, labels, page,
-        parts::{Field, action_form, choice, empty_message, field, note, request},
+        parts::{Field, action_form, choice, empty_message, field, flag, note, request, text_area},
         table::{Column, columns},
         tag::Tag,
         time,

@@ -1,10 +1,8 @@
 //! Request ids that make form submissions idempotent, and the secrets that pages generate.
 
 mod fields;
-mod inputs;
 mod posted;
 
-pub(crate) use self::inputs::{Control, Inputs, Options, inputs};
 pub use self::{
     fields::{Fields, one_line},
     posted::Posted,

@@ -58,6 +58,42 @@ pub fn field(field: Field<'_>) -> Html {
     }
 }
 
+/// Renders a single checkbox. Read it with `Posted::is_set`.
+pub fn flag(name: &str, label: &str, checked: bool) -> Html {
+    html! { div.field { label.one { input id=(name) type="checkbox" name=(name) value="1" checked[checked]; (label) } } }
+}
+
+/// Renders a text input of several rows.
+pub fn text_area(field: Field<'_>, rows: usize) -> Html {
+    let hint = (!field.hint.is_empty()).then(|| format!("{}-hint", field.name));
+    html! {
+        div.field {
+            label for=(field.name) { (field.label) }
+            textarea id=(field.name) name=(field.name) autocomplete="off" rows=(rows) required[field.required] autofocus[field.focus]
+                aria-describedby=[hint.as_deref()] aria-invalid=[(!field.error.is_empty()).then_some("true")] { (field.value) }
+            @if !field.error.is_empty() { small.wrong { (field.error) } }
+            @if let Some(hint) = &hint { small id=(hint) { (field.hint) } }
+        }
+    }
+}
+
+/// Renders a group of checkboxes from pairs of value and label. Read it with `Posted::texts`.
+///
+/// A ticked value that is no longer offered stays, so that saving does not drop it unnoticed.
+pub fn checkboxes(group: Field<'_>, offered: &[(String, String)], ticked: &[String]) -> Html {
+    let gone = ticked.iter().filter(|value| offered.iter().all(|(own, _)| own != *value));
+    let all = offered.iter().map(|(value, label)| (value, label)).chain(gone.map(|value| (value, value)));
+    html! {
+        fieldset {
+            legend { (group.label) }
+            small { (group.hint) }
+            div.boxes { @for (value, label) in all {
+                label { input type="checkbox" name=(group.name) value=(value) checked[ticked.contains(value)]; (label) }
+            } }
+        }
+    }
+}
+
 /// Renders a drop-down list from pairs of value and label, with `value` selected.
 pub fn choice<'a>(
     name: &str,

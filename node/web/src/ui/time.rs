@@ -51,13 +51,9 @@ pub fn now(offset_minutes: i32) -> DateTime {
     Offset::from_seconds(offset_minutes * 60).unwrap_or(Offset::UTC).to_datetime(now)
 }
 
-/// Parses a date as people type it: `1.2.2026`, `01/02/2026`, `2026-02-01` or `01022026`.
+/// Parses a date of this century as people type it: `1.2.2026`, `01/02/2026`, `2026-02-01` or `01022026`.
 pub fn parse_date(text: &str) -> Option<Date> {
-    let plain = |letter: char| if letter.is_ascii_digit() { letter } else { '.' };
-    let text: String = text.trim().chars().map(plain).collect();
-    let date = ["%d.%m.%Y", "%Y.%m.%d", "%d%m%Y"].iter().find_map(|form| Date::strptime(form, &text).ok())?;
-    // Reject two-digit years, because "1.2.26" would parse as the first century.
-    (date.year() >= 2_000).then_some(date)
+    okno_text::date(text).filter(|date| date.year() >= 2_000)
 }
 
 /// Returns the current local date at an office.

@@ -5,7 +5,7 @@ use super::{
     records::{self, date, table},
     redirect_done,
 };
-use crate::{forms::Options, prelude::*, screens::names};
+use crate::{prelude::*, screens::names, ui::parts::checkboxes};
 use okno_client::v1::DayKind;
 
 const PATH: &str = "/admin/agreements";
@@ -40,33 +40,72 @@ async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Html> {
     Ok(admin.page(title, content))
 }
 
-fn terms(l: Language, services: Options, kinds: Options) -> Inputs<v1::Agreement> {
+/// Renders an agreement's fields. `services` and `kinds` are the codes and titles that it may permit.
+fn fields(
+    l: Language,
+    own: &v1::Agreement,
+    services: &[(String, String)],
+    kinds: &[(String, String)],
+) -> Html {
+    let [working, calendar] = [DayKind::Working, DayKind::Calendar].map(|kind| i32::from(kind).to_string());
     let day_kinds =
-        [(DayKind::Working, l.t("рабочие", "working")), (DayKind::Calendar, l.t("календарные", "calendar"))];
-    let day_kinds = day_kinds.map(|(kind, label)| (i32::from(kind).to_string(), label.to_owned()));
+        [(working.as_str(), l.t("рабочие", "working")), (calendar.as_str(), l.t("календарные", "calendar"))];
     let formats =
         ["pdf", "xml", "jpeg", "png", "tiff"].map(|format| (format.to_owned(), format.to_uppercase()));
-    let some = |options, russian, english| {
-        Control::Many(options)
-            .label(russian, english)
-            .hint("Если ничего не отмечено, разрешено всё", "With none ticked, all are permitted")
-    };
-    inputs! { l, v1::Agreement {
-        number: Control::Line.label("Номер соглашения", "Number of the agreement").required(),
-        first_day: Control::Day.label("Действует с", "First day"),
-        last_day: Control::Day.label("Действует по", "Last day")
-            .hint("Вне этих дат приём по услугам ведомства закрыт", "Outside these days, the authority's services take no new cases"),
-        services: some(services, "Услуги", "Services"),
-        kinds: some(kinds, "Какие сведения можно запрашивать", "The data that may be requested"),
-        transfer_days: Control::Digits.label("Срок передачи в ведомство, дней", "Days for passing a case on")
-            .hint("Для услуг, у которых нет своего срока", "For the services without a term of their own"),
-        transfer_kind: Control::One(day_kinds.into()).label("Какие дни считать", "Which days count"),
-        formats: some(formats.into(), "Форматы файлов электронного комплекта", "Formats of an electronic set's files"),
-        file_megabytes: Control::Digits.label("Наибольший размер файла, МБ", "Size limit of a file, MB"),
-        signed_files: Control::Flag.label("Каждый файл должен быть подписан", "Every file needs a signature"),
-        file_names: Control::Line.label("Имена файлов", "Names of the files")
-            .hint("Например, {number}_{document}_{n}: дело, код документа, номер файла", "Such as {number}_{document}_{n}: the case, the document's code, the file's place"),
-    } }
+    let hint = l.t("Если ничего не отмечено, разрешено всё", "With none ticked, all are permitted");
+    let group = |name, label| Field { name, label, hint, ..Field::default() };
+    let transfer_days = own.transfer_days.map(|days| days.to_string()).unwrap_or_default();
+    let megabytes = if own.file_megabytes > 0 { own.file_megabytes.to_string() } else { String::new() };
+    html! {
+        (field(Field { name: "number", label: l.t("Номер соглашения", "Number of the agreement"), value: &own.number, required: true, ..Field::default() }))
+        (field(Field { name: "first_day", label: l.t("Действует с", "First day"), value: &time::day(&own.first_day), ..Field::default() }))
+        (field(Field {
+            name: "last_day",
+            label: l.t("Действует по", "Last day"),
+            value: &time::day(&own.last_day),
+            hint: l.t("Вне этих дат приём по услугам ведомства закрыт", "Outside these days, the authority's services take no new cases"),
+            ..Field::default()
+        }))
+        (checkboxes(group("services", l.t("Услуги", "Services")), services, &own.services))
+        (checkboxes(group("kinds", l.t("Какие сведения можно запрашивать", "The data that may be requested")), kinds, &own.kinds))
+        (field(Field {
+            name: "transfer_days",
+            label: l.t("Срок передачи в ведомство, дней", "Days for passing a case on"),
+            value: &transfer_days,
+            hint: l.t("Для услуг, у которых нет своего срока", "For the services without a term of their own"),
+            digits: true,
+            ..Field::default()
+        }))
+        (choice("transfer_kind", l.t("Какие дни считать", "Which days count"), &own.transfer_kind.to_string(), day_kinds))
+        (checkboxes(group("formats", l.t("Форматы файлов электронного комплекта", "Formats of an electronic set's files")), &formats, &own.formats))
+        (field(Field { name: "file_megabytes", label: l.t("Наибольший размер файла, МБ", "Size limit of a file, MB"), value: &megabytes, digits: true, ..Field::default() }))
+        (flag("signed_files", l.t("Каждый файл должен быть подписан", "Every file needs a signature"), own.signed_files))
+        (field(Field {
+            name: "file_names",
+            label: l.t("Имена файлов", "Names of the files"),
+            value: &own.file_names,
+            hint: l.t("Например, {number}_{document}_{n}: дело, код документа, номер файла", "Such as {number}_{document}_{n}: the case, the document's code, the file's place"),
+            ..Field::default()
+        }))
+    }
+}
+
+fn posted_agreement(l: Language, posted: &Posted) -> PageResult<v1::Agreement> {
+    let transfer_days = posted.typed_number(l, "transfer_days")?;
+    Ok(v1::Agreement {
+        number: posted.required(l, "number")?,
+        first_day: posted.day(l, "first_day")?,
+        last_day: posted.day(l, "last_day")?,
+        services: posted.texts("services"),
+        kinds: posted.texts("kinds"),
+        transfer_days,
+        transfer_kind: if transfer_days.is_some() { posted.number("transfer_kind") } else { 0 },
+        formats: posted.texts("formats"),
+        file_megabytes: posted.typed_number(l, "file_megabytes")?.unwrap_or_default(),
+        // Releases up to 0.4.0 read this field as `true` or `false`.
+        signed_files: posted.is_set("signed_files") && posted.get("signed_files") != "false",
+        file_names: posted.text("file_names"),
+    })
 }
 
 async fn read(admin: &SignedIn, code: &str) -> PageResult<(v1::Authority, v1::Agreement)> {
@@ -82,24 +121,28 @@ async fn show(admin: SignedIn, Path(code): Path<String>) -> PageResult<Html> {
     let (l, (authority, own)) = (admin.l, read(&admin, &code).await?);
     let all = names::service_list(&admin.visit).await?;
     let services = all.find("").into_iter().filter(|one| one.authority == code && one.parent.is_empty());
-    let services = services
+    let services: Vec<_> = services
         .map(|one| (one.code.clone(), names::title(one, l == Language::English).to_owned()))
         .collect();
     let kinds = admin.call(v1::ListDataKindsRequest { read: None }).await?.kinds;
-    let terms = terms(l, services, kinds.into_iter().map(|kind| (kind.code, kind.title)).collect());
+    let kinds = Vec::from_iter(kinds.into_iter().map(|kind| (kind.code, kind.title)));
     let title =
         format!("{} · {}", l.t("Соглашение", "Agreement"), labels::text(l, authority.short_name.as_ref()));
-    let rest = html! { input type="hidden" name="seen" value=(record_digest(&own)); button { (l.t("Сохранить", "Save")) } };
-    Ok(admin.page(
-        &title,
-        html! { h1 { (title) } div.panel.slim { (terms.form(&format!("{PATH}/{code}"), own, rest)) } },
-    ))
+    let content = html! {
+        h1 { (title) }
+        div.panel.slim { form method="post" action={ (PATH) "/" (code) } data-keep {
+            (request())
+            input type="hidden" name="seen" value=(record_digest(&own));
+            (fields(l, &own, &services, &kinds))
+            button { (l.t("Сохранить", "Save")) }
+        } }
+    };
+    Ok(admin.page(&title, content))
 }
 
 async fn save(admin: SignedIn, Path(code): Path<String>, posted: Posted) -> PageResult {
     let (l, (authority, stored)) = (admin.l, read(&admin, &code).await?);
-    let mut own = terms(l, Vec::new(), Vec::new()).read(&posted, v1::Agreement::default())?;
-    own.transfer_kind = own.transfer_days.map_or(0, |_| own.transfer_kind);
+    let own = posted_agreement(l, &posted)?;
     check_unchanged(l, &posted, &stored, &own)?;
     let kind = if own.transfer_kind() == DayKind::Calendar { "calendar" } else { "working" };
     let agreement = table([

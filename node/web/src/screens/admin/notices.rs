@@ -24,13 +24,27 @@ struct Texts {
     mail: String,
 }
 
-fn texts(l: Language, occasion: &str) -> Inputs<Texts> {
-    let has_mail = !is_booking(occasion);
-    inputs! { l, Texts {
-        sms: Control::Rows(2).label("СМС", "Text message").hint("Без текста СМС не отправляется", "Without a text, none is sent"),
-        subject: Control::Line.label("Тема письма", "Subject of the mail").only_if(has_mail),
-        mail: Control::Rows(12).label("Письмо", "Mail").hint("Без темы и текста письмо не отправляется", "Without a subject and a text, none is sent").only_if(has_mail),
-    } }
+impl Texts {
+    fn fields(&self, l: Language, occasion: &str) -> Html {
+        let sms_hint = l.t("Без текста СМС не отправляется", "Without a text, none is sent");
+        let mail_hint =
+            l.t("Без темы и текста письмо не отправляется", "Without a subject and a text, none is sent");
+        html! {
+            (text_area(Field { name: "sms", label: l.t("СМС", "Text message"), value: &self.sms, hint: sms_hint, ..Field::default() }, 2))
+            @if !is_booking(occasion) {
+                (field(Field { name: "subject", label: l.t("Тема письма", "Subject of the mail"), value: &self.subject, ..Field::default() }))
+                (text_area(Field { name: "mail", label: l.t("Письмо", "Mail"), value: &self.mail, hint: mail_hint, ..Field::default() }, 12))
+            }
+        }
+    }
+
+    fn read(posted: &Posted, occasion: &str) -> Self {
+        let sms = posted.lines("sms");
+        if is_booking(occasion) {
+            return Self { sms, ..Self::default() };
+        }
+        Self { sms, subject: posted.lines("subject"), mail: posted.lines("mail") }
+    }
 }
 
 fn is_booking(occasion: &str) -> bool {
@@ -77,15 +91,19 @@ async fn show(admin: SignedIn, Path(code): Path<String>, Query(done): Query<Done
     // The audit trail records a dry run like a change, so samples are shown only after one.
     let sample = v1::LoadNoticeRulesRequest { meta: None, text: rules.to_string(), dry_run: true };
     let examples = if done.done.is_empty() { Vec::new() } else { admin.call(sample).await?.examples };
-    let rest = html! {
-        input type="hidden" name="seen" value=(forms::digest(format!("{own:?}")));
-        div.onward { button { (l.t("Сохранить", "Save")) } a href=(PATH) { (l.t("Все уведомления", "All notices")) } }
+    let form = html! {
+        form method="post" action={ (PATH) "/" (code) } data-keep {
+            (request())
+            input type="hidden" name="seen" value=(forms::digest(format!("{own:?}")));
+            (own.fields(l, &code))
+            div.onward { button { (l.t("Сохранить", "Save")) } a href=(PATH) { (l.t("Все уведомления", "All notices")) } }
+        }
     };
     let content = html! {
         h1 { (title) }
         (done.note(l))
         div.columns {
-            div.panel { (texts(l, &code).form(&format!("{PATH}/{code}"), own, rest)) }
+            div.panel { (form) }
             section #examples.panel {
                 h2 { (l.t("Что можно подставить", "What can be filled in")) }
                 p { (l.t("{{ office }} — офис, {{ address }} — его адрес.", "{{ office }} and its {{ address }}.")) }
@@ -109,7 +127,7 @@ async fn show(admin: SignedIn, Path(code): Path<String>, Query(done): Query<Done
 
 async fn save(admin: SignedIn, Path(code): Path<String>, posted: Posted) -> PageResult {
     let (l, mut rules) = (admin.l, rules(&admin).await?);
-    let (before, own) = (stored(l, &rules, &code)?, texts(l, &code).read(&posted, Texts::default())?);
+    let (before, own) = (stored(l, &rules, &code)?, Texts::read(&posted, &code));
     if own != before {
         forms::expect_seen(l, posted.get(forms::SEEN), &forms::digest(format!("{before:?}")))?;
         for (key, old, new) in [

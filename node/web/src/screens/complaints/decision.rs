@@ -1,10 +1,10 @@
 //! Deciding or forwarding a complaint, revoking that, and recording that the answer was sent.
 
 use super::{
-    OUTCOMES, Outcome, fact, label_of, may_correct, options, to_page,
+    OUTCOMES, Outcome, choice_of, fact, label_of, may_correct, to_page,
     view::{Place, print_link},
 };
-use crate::{prelude::*, screens::registers::text_area};
+use crate::prelude::*;
 use okno_client::v1::ComplaintRecipient as Recipient;
 use uuid::Uuid;
 
@@ -58,12 +58,12 @@ fn deciding(signed: &SignedIn, one: &v1::Complaint, draft: &v1::Complaint, place
                 p { (advice) }
                 input type="hidden" name="outcome" value=(i32::from(Outcome::Forwarded));
                 (field(Field { name: "forwarded_to", label: to_label, value: to, required: true, ..Field::default() }))
-                (text_area("answer", l.t("Пояснение заявителю", "Explanation for the complainant"), "Рассмотрение этой жалобы не входит в полномочия МФЦ (часть 1 статьи 11.2 Федерального закона № 210-ФЗ).", 3))
+                (text_area(Field { name: "answer", label: l.t("Пояснение заявителю", "Explanation for the complainant"), value: "Рассмотрение этой жалобы не входит в полномочия МФЦ (часть 1 статьи 11.2 Федерального закона № 210-ФЗ).", required: true, ..Field::default() }, 3))
             } @else {
-                (choice("outcome", l.t("Итог", "Outcome"), &draft.outcome.to_string(), options(l, &OUTCOMES).iter().map(|(value, text)| (&**value, &**text))))
+                (choice_of(l, "outcome", l.t("Итог", "Outcome"), draft.outcome, &OUTCOMES))
                 (field_for(FORWARDED, "forwarded_to", to_label, &draft.forwarded_to))
                 @if signed.has_editions() { (field_for(UPHELD, "remedy_by", l.t("До какого дня нарушение устранят", "Day by which the violation is remedied"), &time::day(&draft.remedy_by))) }
-                (text_area("answer", l.t("Ответ заявителю: основания решения и что ему делать дальше", "Answer to the complainant: the reasons, and what to do next"), &draft.answer, 6))
+                (text_area(Field { name: "answer", label: l.t("Ответ заявителю: основания решения и что ему делать дальше", "Answer to the complainant: the reasons, and what to do next"), value: &draft.answer, required: true, ..Field::default() }, 6))
             }
             (field(Field { name: "reference", label: l.t("Исходящий номер", "Outgoing number"), value: &draft.reference, ..Field::default() }))
             (field(Field { name: "ended_on", label: l.t("День, если не сегодня", "Day, unless today"), value: &time::day(&draft.ended_on), ..Field::default() }))
@@ -77,12 +77,27 @@ fn unsent(signed: &SignedIn, one: &v1::Complaint) -> Html {
     let (l, id) = (signed.l, &one.complaint_id);
     html! {
         @if one.answer_deadline.is_some() {
-            (sending(l).form(&format!("/complaints/{id}/sent"), Default::default(), html! { button { (l.t("Отметить отправку", "Record the sending")) } }))
+            form method="post" action=(format!("/complaints/{id}/sent")) data-keep {
+                (request())
+                (field(Field {
+                    name: "means",
+                    label: l.t("Как отправлен ответ", "How the answer was sent"),
+                    hint: l.t("Например: заказным письмом. После этой отметки решение не отменить.", "For example: by registered letter. The decision is final after that."),
+                    required: true,
+                    ..Field::default()
+                }))
+                (field(Field { name: "sent_on", label: l.t("День отправки, если не сегодня", "Day of sending, unless today"), ..Field::default() }))
+                button { (l.t("Отметить отправку", "Record the sending")) }
+            }
         }
         @if may_correct(signed, one.ended_by.as_ref()) {
             details {
                 summary { (l.t("Отменить ошибочное решение", "Revoke a wrong decision")) }
-                (revoking(l).form(&format!("/complaints/{id}/revoke"), Default::default(), html! { button.danger { (l.t("Вернуть на рассмотрение", "Reopen the complaint")) } }))
+                form method="post" action=(format!("/complaints/{id}/revoke")) data-keep {
+                    (request())
+                    (field(Field { name: "reason", label: l.t("Причина", "Reason"), required: true, ..Field::default() }))
+                    button.danger { (l.t("Вернуть на рассмотрение", "Reopen the complaint")) }
+                }
             }
         }
     }
@@ -133,24 +148,23 @@ pub async fn end(signed: SignedIn, Path(id): Path<Uuid>, form: Posted) -> PageRe
     Ok(to_page(id))
 }
 
-fn revoking(l: Language) -> Inputs<v1::RevokeComplaintDecisionRequest> {
-    inputs! { l, v1::RevokeComplaintDecisionRequest { reason: Control::Line.label("Причина", "Reason").required() } }
-}
-
 pub async fn revoke(signed: SignedIn, Path(id): Path<Uuid>, form: Posted) -> PageResult<Redirect> {
-    let request = v1::RevokeComplaintDecisionRequest { complaint_id: id.to_string(), ..Default::default() };
-    revoking(signed.l).send(&signed, &form, request).await.map(|_| to_page(id))
-}
-
-fn sending(l: Language) -> Inputs<v1::RecordComplaintAnswerSentRequest> {
-    inputs! { l, v1::RecordComplaintAnswerSentRequest {
-        means: Control::Line.label("Как отправлен ответ", "How the answer was sent").required()
-            .hint("Например: заказным письмом. После этой отметки решение не отменить.", "For example: by registered letter. The decision is final after that."),
-        sent_on: Control::Day.label("День отправки, если не сегодня", "Day of sending, unless today"),
-    } }
+    let request = v1::RevokeComplaintDecisionRequest {
+        meta: form.meta(),
+        complaint_id: id.to_string(),
+        reason: form.required(signed.l, "reason")?,
+    };
+    signed.call(request).await.map_err(PageError::placed)?;
+    Ok(to_page(id))
 }
 
 pub async fn sent(signed: SignedIn, Path(id): Path<Uuid>, form: Posted) -> PageResult<Redirect> {
-    let request = v1::RecordComplaintAnswerSentRequest { complaint_id: id.to_string(), ..Default::default() };
-    sending(signed.l).send(&signed, &form, request).await.map(|_| to_page(id))
+    let request = v1::RecordComplaintAnswerSentRequest {
+        meta: form.meta(),
+        complaint_id: id.to_string(),
+        means: form.required(signed.l, "means")?,
+        sent_on: form.day(signed.l, "sent_on")?,
+    };
+    signed.call(request).await.map_err(PageError::placed)?;
+    Ok(to_page(id))
 }

@@ -94,12 +94,24 @@ fn label_of<T: PartialEq>(l: Language, all: &[(T, &'static str, &'static str)], 
     all.iter().find(|(one, ..)| one == value).map_or("", |(_, russian, english)| l.t(russian, english))
 }
 
-/// Returns the options of a drop-down list, which begins without a choice.
-fn options<T: Copy + Into<i32>>(l: Language, all: &[(T, &'static str, &'static str)]) -> forms::Options {
-    let all = all
-        .iter()
-        .map(|(one, russian, english)| ((*one).into().to_string(), l.t(russian, english).to_owned()));
-    [(String::new(), l.t("— выберите —", "— choose —").to_owned())].into_iter().chain(all).collect()
+/// Renders a drop-down list of an enumeration's values, which begins without a choice.
+fn choice_of<T: Copy + Into<i32>>(
+    l: Language,
+    name: &str,
+    label: &str,
+    chosen: i32,
+    all: &[(T, &'static str, &'static str)],
+) -> Html {
+    let all = Vec::from_iter(
+        all.iter().map(|(one, russian, english)| ((*one).into().to_string(), l.t(russian, english))),
+    );
+    let none = ("", l.t("— выберите —", "— choose —"));
+    choice(
+        name,
+        label,
+        &chosen.to_string(),
+        [none].into_iter().chain(all.iter().map(|(value, text)| (value.as_str(), *text))),
+    )
 }
 
 /// Renders the term that the centre has to meet next, or the last one that it had.

@@ -31,8 +31,8 @@ pub fn print_link(id: &str, sheet: &str, label: &str) -> Html {
 
 fn facts(l: Language, one: &v1::Complaint, place: &Place) -> Html {
     html! {
-        (fact(l.t("Кто жалуется", "Who complains"), &one.complainant))
-        (fact(l.t("Куда ответить", "Where to answer"), &one.contact))
+        (fact(l.t("Кто жалуется", "Complainant"), &one.complainant))
+        (fact(l.t("Куда ответить", "Address for the reply"), &one.contact))
         (fact(l.t("На кого", "Against"), label_of(l, &RESPONDENTS, &one.respondent())))
         (fact(l.t("Сотрудник или орган", "Employee or body"), &one.against))
         @if one.case_id.is_empty() { (fact(l.t("Дело", "Case"), &labels::number(&one.case_number))) } @else {

@@ -84,7 +84,10 @@ impl Extension {
             return day.ok_or_else(|| {
                 wrong(
                     "until",
-                    l.t("Такой даты нет. Пример: 21.11.2027", "There is no such date. Example: 21.11.2027"),
+                    l.t(
+                        "Нужна дата с полным годом, например 21.11.2027",
+                        "Enter a date with its full year, such as 21.11.2027",
+                    ),
                 )
             });
         }

@@ -3,9 +3,7 @@
 use super::{
     Shown,
     form::{group_choice, kind_choice},
-    frame,
-    inputs::{flag, text_area},
-    problems,
+    frame, problems,
     properties::Label,
     save_button,
     sheet::one_line,

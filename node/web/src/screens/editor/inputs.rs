@@ -171,24 +171,6 @@ fn input(l: Language, property: &Property, key: &str, value: &str, choices: &Cho
     }
 }
 
-pub fn flag(name: &str, label: &str, checked: bool) -> Html {
-    html! { div.field { label.one { input id=(name) type="checkbox" name=(name) value="1" checked[checked]; (label) } } }
-}
-
-/// Renders a text input of several rows.
-pub fn text_area(field: Field<'_>, rows: usize) -> Html {
-    let hint = (!field.hint.is_empty()).then(|| format!("{}-hint", field.name));
-    html! {
-        div.field {
-            label for=(field.name) { (field.label) }
-            textarea id=(field.name) name=(field.name) autocomplete="off" rows=(rows) required[field.required] autofocus[field.focus]
-                aria-describedby=[hint.as_deref()] aria-invalid=[(!field.error.is_empty()).then_some("true")] { (field.value) }
-            @if !field.error.is_empty() { small.wrong { (field.error) } }
-            @if let Some(hint) = &hint { small id=(hint) { (field.hint) } }
-        }
-    }
-}
-
 /// Renders the buttons that move the item at `place` among `count` items. They submit the form `#move` with
 /// the value `<new place> <item>`. If `focus` is set, one of them gets the focus, so that it can be pressed
 /// again.

@@ -1,9 +1,7 @@
 //! The searchable list of services, and the start of a new service, a copy or a variant.
 
 use super::{
-    convert,
-    inputs::text_area,
-    level_note,
+    convert, level_note,
     sheet::{Sheet, new_code, one_line},
     work::{self, Draft, Work},
 };

@@ -102,7 +102,7 @@ fn entries(
                     (inputs::move_buttons(l, &item, name, place, entries.len(), shown.moved(&item)))
                 } }
             } } }
-            (inputs::text_area(adding, 2))
+            (text_area(adding, 2))
             @if list.key == "documents" {
                 p { small {
                     (l.t("Общие виды, которые приём узнаёт по названию: ", "Shared kinds, which the reception knows by name: "))

@@ -29,11 +29,6 @@ struct ListQuery {
     page: String,
 }
 
-/// Renders a required multi-line text field.
-pub(super) fn text_area(name: &str, label: &str, value: &str, rows: u8) -> Html {
-    html! { div.field { label for=(name) { (label) } textarea id=(name) name=(name) autocomplete="off" rows=(rows) required { (value) } } }
-}
-
 /// Renders a search box. A `personal` search is posted, so that it stays out of URLs.
 fn search(l: Language, (action, personal): (&str, bool), search_text: &str, hint: &str) -> Html {
     html! {
