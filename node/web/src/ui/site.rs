@@ -75,7 +75,7 @@ pub(super) fn header(l: Language, look: &Look) -> Html {
         header.masthead {
             a.skip href="#main" { (l.t("К содержанию", "To the content")) }
             div.switches {
-                a href=(link(l, sight::PATH, &[("to", back)])) rel="nofollow" { (icon("eye")) (l.t("Для слабовидящих", "For poor sight")) }
+                a href=(link(l, sight::PATH, &[("to", back)])) rel="nofollow" { (icon("eye")) (l.t("Для слабовидящих", "Low vision")) }
                 form method="post" action="/language" {
                     input type="hidden" name="to" value=(in_language(other, &look.address));
                     button.plain name="language" value=(other.tag()) lang=(other.tag()) { (l.t("English", "По-русски")) }

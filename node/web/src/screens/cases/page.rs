@@ -306,7 +306,7 @@ fn facts(
                 dd #transfer-due { (time::day(&case.transfer_due)) @if case.transfer_due < today { " " (Tag::Late.of(l.t("просрочено", "overdue"))) } }
             }
             @if let Some(deadline) = &case.authority_deadline {
-                dt { (if labels::centre_decides(case.route()) { l.t("Решить до", "Decide by") } else { l.t("У ведомства до", "Authority until") }) } dd { (time::day(&deadline.date)) }
+                dt { (if labels::centre_decides(case.route()) { l.t("Решить до", "Decide by") } else { l.t("У ведомства до", "Decision due") }) } dd { (time::day(&deadline.date)) }
             }
             @if let Some(pause) = &case.suspension {
                 dt { (l.t("Приостановлено", "Suspended")) }

@@ -125,7 +125,7 @@ pub fn purpose_page(purpose: VisitPurpose) -> (&'static str, &'static str, &'sta
     match purpose {
         VisitPurpose::CollectResult => ("/handing-out", "Перейти к выдаче", "Hand out"),
         VisitPurpose::AskStatus => ("/cases", "Найти дело", "Find the case"),
-        _ => ("/reception", "Перейти к приёму", "Take documents"),
+        _ => ("/reception", "Перейти к приёму", "Open the application"),
     }
 }
 

@@ -136,7 +136,7 @@ fn in_service(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Html {
         (visitor(l, ticket, "in-service", html! { (l.t("на приёме", "in service")) " " (since) }))
         a.button.second href=(place) data-key="F8" { (l.t(russian, english)) " " kbd { "F8" } }
         (action_form("/desk/finish", l.t("Завершить", "Finish"), "F10", "small", ticket_field(ticket)))
-        (more(l.t("Перенаправить", "Send on"), redirect_forms(l, ticket, others)))
+        (more(l.t("Перенаправить", "Redirect"), redirect_forms(l, ticket, others)))
     }
 }
 
@@ -145,7 +145,7 @@ fn redirect_forms(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Html {
     let windows = others.iter().map(|window| (*window, *window));
     html! {
         @if !others.is_empty() {
-            (action_form("/desk/redirect", l.t("Перенаправить", "Send on"), "", "small", html! { (ticket_field(ticket)) (choice("window", l.t("В окно", "To window"), "", windows)) }))
+            (action_form("/desk/redirect", l.t("Перенаправить", "Redirect"), "", "small", html! { (ticket_field(ticket)) (choice("window", l.t("В окно", "To window"), "", windows)) }))
         }
         form.service method="post" action="/desk/redirect" {
             (crate::ui::parts::request()) (ticket_field(ticket))

@@ -85,10 +85,10 @@ fn layout(
     let l = signed.l;
     let own = [
         ("/head", l.t("Сейчас", "Now")),
-        ("/head/period", l.t("За период", "Of a period")),
+        ("/head/period", l.t("За период", "By period")),
         ("/head/deadlines", l.t("Сроки дел", "Deadlines")),
         ("/head/consultations", l.t("Консультации", "Consultations")),
-        (ratings::PATH, l.t("Оценки", "Marks")),
+        (ratings::PATH, l.t("Оценки", "Ratings")),
     ];
     let common = [
         ("/head/reports", l.t("Отчёты", "Reports")),

@@ -168,7 +168,7 @@ pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResu
         (choices(l, office, &query))
         (statistics)
     };
-    Ok(frame(&signed, office, l.t("За период", "Of a period"), content).await)
+    Ok(frame(&signed, office, l.t("За период", "By period"), content).await)
 }
 
 fn choices(l: Language, office: &v1::Office, query: &StatsQuery) -> Html {

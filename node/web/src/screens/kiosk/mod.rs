@@ -128,7 +128,7 @@ async fn begin(device: Device) -> PageResult<Html> {
             (site::hall_name(l, &place.office.name))
             button.second type="button" data-sight {
                 (icon("eye"))
-                span.off { (l.t("Для слабовидящих", "For poor sight")) }
+                span.off { (l.t("Для слабовидящих", "Low vision")) }
                 span.on { (l.t("Обычная версия", "Usual version")) }
             }
             form method="post" action="/language" {

@@ -85,7 +85,7 @@ pub(super) async fn list(signed: SignedIn, Query(query): Query<Posted>) -> PageR
 fn search_page(signed: &SignedIn, value: &str, found: Html) -> Html {
     let l = signed.l;
     let (label, hint) = (
-        l.t("Кто обратился", "Who asks"),
+        l.t("Кто обратился", "Requested by"),
         l.t(
             "СНИЛС, номер паспорта или фамилия с именем",
             "СНИЛС, a passport number, or the last and first name",

@@ -128,7 +128,7 @@ fn form(reception: &Reception, service: &v1::Service, n: usize) -> Html {
                     @let roles = service.roles.iter().map(|role| (role.code.as_str(), service::text(l, role.name.as_ref())));
                     (choice("role", l.t("Роль в деле", "Role in the case"), fields.get("role"), roles))
                 }
-                (choice("kind", l.t("Кто обращается", "Who asks"), kind, kinds.iter().map(|(kind, russian, english, _)| (*kind, l.t(russian, english)))))
+                (choice("kind", l.t("Кто обращается", "Type of applicant"), kind, kinds.iter().map(|(kind, russian, english, _)| (*kind, l.t(russian, english)))))
             }
             (lines(""))
             input type="hidden" name="undocumented" value="";

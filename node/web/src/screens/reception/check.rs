@@ -195,7 +195,7 @@ fn acceptance(
         }
         Route::OnTheSpot => l.t("Оказать услугу", "Provide the service"),
         Route::ResultOnly => l.t("Перейти к выдаче", "Go on to handing out"),
-        _ => l.t("Принять документы", "Take the documents in"),
+        _ => l.t("Принять документы", "Accept the documents"),
     };
     html! {
         form #accept method="post" action=(reception.path("check")) data-steps data-draft=(reception.path("issuing-office")) data-after-uploads=(scans::uploads(reception)) {

@@ -202,7 +202,7 @@ fn step(
         }
         @if !reception.fields.is_empty() {
             details.discard {
-                summary { (l.t("Прервать приём", "Break off")) }
+                summary { (l.t("Прервать приём", "Abandon")) }
                 form method="post" action=(reception.path("discard")) {
                     (reception.hidden())
                     p { (l.t("Всё введённое по этому приёму будет стёрто.", "All that was typed for this reception will be removed.")) }
