@@ -12,6 +12,10 @@
 //!   distinct application form is one body, which the commit of its first edition stores.
 //! - Records are never removed, because existing cases need them. Setting `active = false` stops new cases.
 
+mod absent;
+
+pub use self::absent::Records;
+
 use super::{
     calendar::DeadlineBasis,
     check::{self, Problem},
@@ -228,28 +232,7 @@ pub struct Catalogue {
     marks: Option<Arc<super::rating::Rules>>,
 }
 
-/// A kind of the catalogue's records.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Records {
-    /// The data kinds that modules provide.
-    Modules,
-    Calendars,
-    Services,
-}
-
 impl Catalogue {
-    /// Returns a copy that lacks some records, for the check that no rule takes their absence for a "no".
-    #[must_use]
-    pub fn without(&self, records: Records) -> Self {
-        let mut copy = self.clone();
-        match records {
-            Records::Modules => copy.kinds.clear(),
-            Records::Calendars => copy.calendars.clear(),
-            Records::Services => copy.services.clear(),
-        }
-        copy
-    }
-
     /// Builds a catalogue from an initial load, for tests and tools that run without a cluster. A service
     /// is edition 1 if it needs feature level 9, and edition 0 otherwise.
     pub fn of(load: &Load) -> Result<Self, Vec<Problem>> {

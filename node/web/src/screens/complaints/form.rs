@@ -100,7 +100,6 @@ pub async fn record(signed: SignedIn, form: Posted) -> PageResult<Redirect> {
         text: form.required(l, "text")?,
         case: form.text("case"),
         registered_on: form.day(l, "registered_on")?,
-        ..Default::default()
     };
     let recorded = signed.call(record).await.map_err(PageError::placed)?;
     Ok(to_numbered_page(recorded.complaint_id, &recorded.number))

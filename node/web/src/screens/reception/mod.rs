@@ -39,6 +39,7 @@ mod moving;
 mod opening;
 mod parking;
 pub mod parties;
+mod paying;
 pub mod people;
 mod reader;
 mod receipt;

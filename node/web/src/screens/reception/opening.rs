@@ -194,7 +194,7 @@ pub async fn store(
     now.noted(reception, note).iter().for_each(|(name, text)| marks.set(name, text));
     reception.record_fields(marks).await?;
     if reception.has_ledgers() && stored.iter().all(|one| one.state() == CaseState::Draft) {
-        fee::store(reception, contents, now, has_other_cases).await?;
+        super::paying::store(reception, contents, now, has_other_cases).await?;
     }
     Ok(stored)
 }
