@@ -296,7 +296,7 @@ impl Replayer<'_> {
     }
 
     /// Takes back the count with which the cluster ended a visit that the office continued with `next`. The visit ended with
-    /// its day, unless it had been a no-show.
+    /// its day, unless the office or the statistics know otherwise.
     fn uncount(&mut self, ticket: &Ticket, next: &Moved) {
         let closed =
             Ticket { state: TicketState::Closed { closed_ms: 0, why: Closing::DayOver }, ..ticket.clone() };
@@ -307,6 +307,8 @@ impl Replayer<'_> {
                 .map(|counted| Counted { ending: Ending::DidNotCome, ..counted }),
             None => self.draft.counted(&closed, if next.what == Move::Called { "" } else { &next.window }),
         };
+        let counted =
+            counted.map(|counted| Counted { ending: self.draft.queue.ending_of(&counted), ..counted });
         self.draft.events.extend(
             counted.map(|counted| Event::Uncounted { ticket: closed.ticket, counted: Box::new(counted) }),
         );

@@ -150,10 +150,14 @@ pub struct Counted {
 }
 
 impl Counted {
+    fn hour_part(&self) -> String {
+        format!("stats:d:{}:hour:{:02}", self.day, self.hour)
+    }
+
     /// Returns the names of the tallies that count this ticket.
     pub(super) fn parts(&self) -> Vec<String> {
         let day = self.day;
-        let mut parts = vec![format!("stats:d:{day}:all"), format!("stats:d:{day}:hour:{:02}", self.hour)];
+        let mut parts = vec![format!("stats:d:{day}:all"), self.hour_part()];
         for (what, key) in [("service", &self.service), ("window", &self.window), ("officer", &self.officer)]
         {
             if !key.is_empty() {
@@ -368,6 +372,23 @@ impl Queue {
     pub(super) fn tallies_to_clear(&self, before: Date) -> Vec<String> {
         let range = "stats:m:".to_owned()..format!("stats:m:{}:", month_of(before));
         self.tallies.range(range).take(FOLD_PARTS_MAX).map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Returns the ending under which a swept ticket was counted. That is the presumed one, unless its hour has no such visit: a
+    /// command whose reply the office never got has then ended it.
+    pub(super) fn ending_of(&self, presumed: &Counted) -> Ending {
+        let Some(hour) = self.tallies.get(&presumed.hour_part()) else { return presumed.ending };
+        let counts = [
+            (Ending::Unserved, hour.unserved),
+            (Ending::DidNotCome, hour.did_not_come),
+            (Ending::Served, hour.served),
+            (Ending::Left, hour.left),
+        ];
+        let mut present = counts.into_iter().filter(|(_, count)| *count > 0).map(|(ending, _)| ending);
+        if present.clone().any(|ending| ending == presumed.ending) {
+            return presumed.ending;
+        }
+        present.next().unwrap_or(presumed.ending)
     }
 
     /// Takes back the count of a visit.
