@@ -53,7 +53,9 @@ fn step(
     match service.route() {
         _ if reference.chars().count() > LINE_MAX => invalid("reference", too_long),
         Route::OnTheSpot => {
-            let received_by = parties::present(&reception.fields);
+            // For several parties, the case names everybody who is present.
+            let is_alone = parties::count(&reception.fields) == 1;
+            let received_by = if is_alone { parties::present(&reception.fields) } else { String::new() };
             let reference = exchange.reference(l, &sent.fields)?.unwrap_or(reference);
             Ok(Step::CompleteOnTheSpot(v1::CompleteOnTheSpotStep { reference, received_by }))
         }
