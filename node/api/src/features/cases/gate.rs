@@ -300,6 +300,17 @@ impl WriteCall {
         self.stored_case(case.id())
     }
 
+    /// Returns the reply that an entity of this kind has given to an earlier attempt of the call. A handler asks for it if it would
+    /// otherwise take that attempt's work for somebody else's. The caller must have passed a read barrier.
+    pub(crate) fn first_reply(&self, kind: Kind) -> Result<Option<(AnyReply, Option<v1::WriteMeta>)>> {
+        let remembered =
+            self.query.remembered(&self.origin(), self.request.request_id, self.request.hash, kind);
+        remembered
+            .map_err(|error| self.storage_failure(error))?
+            .map(|result| self.conclude(result))
+            .transpose()
+    }
+
     /// Runs the commands that `plan` returns. The last is for the case `id`, has the call's own request id, and gives the reply.
     /// A request that has been answered is not planned again, so a retry gets the first reply, and a reused id changes nothing.
     pub(crate) async fn run_plan(
@@ -307,13 +318,11 @@ impl WriteCall {
         id: &str,
         plan: impl Fn() -> Result<Plan>,
     ) -> Result<(Reply, Option<v1::WriteMeta>)> {
-        let (target, request) = (case_ref(id)?, &self.request);
-        let origin = self.origin();
+        let (target, origin) = (case_ref(id)?, self.origin());
         self.context.audit.note_command(&target);
         self.read_barrier(None).await?;
-        let remembered = self.query.remembered(&origin, request.request_id, request.hash, Kind::Case);
-        let (reply, meta) = match remembered.map_err(|error| self.storage_failure(error))? {
-            Some(result) => self.conclude(result)?,
+        let (reply, meta) = match self.first_reply(Kind::Case)? {
+            Some(first) => first,
             None => {
                 let mut orders = self.rehearse(&origin, plan, self.context.deadline).await?;
                 let last = orders.pop().ok_or_else(unexpected_reply)?;

@@ -27,7 +27,7 @@ use okno_domain::{
         printable::Confirms,
         prints::{Print, Sheet},
     },
-    entity::EntityRef,
+    entity::{EntityRef, Kind},
     exchange::{TEXT_MAX, sha256},
     file::{FileId, FileRef, Media},
     level,
@@ -146,7 +146,8 @@ pub(crate) async fn print(
     if form == Form::Refund {
         if let Some(known) = case.refunds().last().filter(|_| balance.refundable == 0) {
             let (sheet, print) = (call.sheet(known.sheet.file.id).await?, Some(convert::print(known)));
-            return Ok(v1::PrintCaseFormResponse { sheet, print, ..Default::default() });
+            let meta = call.first_reply(Kind::Case)?.and_then(|(_, meta)| meta);
+            return Ok(v1::PrintCaseFormResponse { meta, sheet, print, ..Default::default() });
         }
         case.expect_refundable(catalogue).map_err(Failure::Refused)?;
     }

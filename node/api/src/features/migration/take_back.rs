@@ -59,7 +59,17 @@ pub(super) async fn take_back(
     call.require_level(level::PARTIES).await?;
     let (mut meta, seen_version) =
         (call.write_meta(call.platform.applied_index()), call.query.world().directory.version());
-    let planned = match message.row.ok_or_else(row_missing)? {
+    let row = message.row.ok_or_else(row_missing)?;
+    let kind = match row {
+        Row::Office(_) | Row::Person(_) => Kind::Directory,
+        Row::OpenCase(_) => Kind::Case,
+        Row::Booking(_) => Kind::Queue,
+    };
+    // A retry finds nothing to take back, and can no longer name its number.
+    if let Some((_, meta)) = call.first_reply(kind)? {
+        return Ok(v1::TakeBackImportResponse { meta, outcome: Some(outcome(ImportEffect::TakenBack)) });
+    }
+    let planned = match row {
         Row::Office(row) => {
             let removal = directory::Command::RemoveOffice { code: row.code.clone() };
             of_entry(&call, removal, office_from(Some(row)).map(directory::Command::PutOffice)).await?

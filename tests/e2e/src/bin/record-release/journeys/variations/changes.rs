@@ -14,6 +14,8 @@ use std::{
 const SERVICE: &str = "rosreestr.rights";
 const FEE: u64 = 400_000;
 const ACCEPT: &str = "Принять документы";
+/// The lines that hand a register over. A corrected name outdates its sheet, so the clerk prints it again.
+const HAND_OVERS: [&str; 3] = ["call HandOverTransfer", "press /hand-over", "given_by="];
 const RECEPTION_STEPS: usize = 4;
 /// The start of every corrected middle name.
 const CORRECTED: &str = "Правкин";
@@ -40,8 +42,17 @@ pub async fn play(stage: &Stage, stride: usize) -> Vec<String> {
     for journey in stage.scripts.journeys().into_iter().step_by(stride) {
         recorder.begin(journey);
         ledger = Ledger { turn: ledger.turn, ..Ledger::default() };
+        let mut since_print = Vec::new();
         for text in stage.scripts.lines(journey) {
             let line = Line::parse(text);
+            if text.contains("call PrintTransfer") {
+                since_print.clear();
+            } else if text.ends_with("press /print")
+                && let Ok(page) = recorder.page(&line.role).await
+            {
+                since_print = vec![format!("{} open {}", line.role, page.url.path())];
+            }
+            since_print.push(text.to_owned());
             let is_request = ["call", "open", "press", "post"].contains(&line.verb.as_str());
             if is_request {
                 // The form was shown before the changes.
@@ -55,6 +66,9 @@ pub async fn play(stage: &Stage, stride: usize) -> Vec<String> {
             let mut result = recorder.take(text).await;
             if result.is_err() && line.verb == "press" {
                 result = press_again(&mut recorder, &line.role, text).await;
+            }
+            if result.is_err() && HAND_OVERS.iter().any(|words| text.contains(words)) {
+                result = take_all(&mut recorder, &since_print).await;
             }
             if result.is_ok() && line.argument == ACCEPT {
                 result = finish_acceptance(&mut recorder, &line).await;
@@ -72,6 +86,13 @@ pub async fn play(stage: &Stage, stride: usize) -> Vec<String> {
     }
     println!("changes: {} editions and corrections between requests, {:.0?}", ledger.turn, began.elapsed());
     findings
+}
+
+async fn take_all(recorder: &mut Recorder<'_>, lines: &[String]) -> Result<(), String> {
+    for line in lines {
+        recorder.take(line).await?;
+    }
+    Ok(())
 }
 
 /// Does what a person does after a refusal: loads the page again, and goes through the steps of a reception that ask to be checked.
