@@ -2,14 +2,16 @@
 
 use crate::entities::{
     laws::person,
-    services::{advance, world_with},
+    services::{advance, publish, world_with},
     world::{World, origin},
 };
 use jiff::civil::date;
 use okno_domain::{
     case::{self, Opening, State, Step, authority::AuthorityAction},
+    catalogue::Route,
     directory::{Absence, Command, Office, OfficeDetails, Person, Position, Role},
     entity::Refusal,
+    people::{self, Applicant, PersonName},
     queue,
     time::DAY_MS,
 };
@@ -131,6 +133,31 @@ fn the_automatic_assignment_skips_the_absent() {
     assert_eq!([next_officer(&mut world), next_officer(&mut world)], ["boris", "boris"]);
     world.advance_to(world.now_ms + DAY_MS);
     assert_eq!(next_officer(&mut world), "anna");
+}
+
+#[test]
+fn an_authority_that_names_no_recipient_has_issued_to_every_party() {
+    let mut world = region();
+    world.level = okno_domain::level::DELIVERIES;
+    publish(&mut world, "", |service| service.details.route = Route::IssuedByAuthority);
+    let name =
+        PersonName {
+            last_name: "Пробная".into(), first_name: "Анна".into(), middle_name: String::new()
+        };
+    let second =
+        Applicant::Person(people::Person { name, snils: "999-000-001 15".into(), ..Default::default() });
+    let (id, opened) =
+        by(&mut world, "anna").open(&Opening::new("tikhaya", "paper", [person(), second]).into());
+    opened.unwrap();
+    advance(&mut world, &id, Step::Accept).unwrap();
+    send(&mut world, &id);
+    assert_eq!(act(&mut world, "inspector", &id, AuthorityAction::Result { reference: "№ 1".into() }), "");
+    assert_eq!(act(&mut world, "inspector", &id, AuthorityAction::Issue { received_by: String::new() }), "");
+    let received_by = "Образцов Пётр Примерович, Пробная Анна".into();
+    assert_eq!(
+        world.cases[&id].state.steps().last().unwrap().step,
+        Step::Issue { received_by, paper_copy: false }
+    );
 }
 
 #[test]

@@ -95,18 +95,14 @@ impl Case {
         Ok(decision)
     }
 
-    /// Returns the step with which the authority has issued its decision. Without a name, the first applicant has got it.
+    /// Returns the step with which the authority has issued its decision. Without a name, every party has got it.
     pub(crate) fn issue_by_authority(&self, received_by: &str) -> Result<Step, Refusal> {
         if !self.awaits_authoritys_issue() {
             return Err(refuse(CASE_STEP_IMPOSSIBLE)
                 .with("state", self.state().name())
                 .with("step", "issue"));
         }
-        let received_by = match (received_by, self.applicants().next()) {
-            ("", Some(first)) => first.visitor_name(),
-            (named, _) => named.to_owned(),
-        };
-        Ok(Step::Issue { received_by, paper_copy: false })
+        Ok(Step::Issue { received_by: self.collectors(received_by), paper_copy: false })
     }
 
     /// Records that a party has got the result, or the first applicant if `party` is 0. `seen` are the documents that were delivered,

@@ -2,12 +2,32 @@
 //! ordinary [`Step::Issue`].
 
 use crate::{
-    case::{Case, Step, StepRecord},
+    case::{Case, Step, StepRecord, check::LINE_MAX},
+    people::Applicant,
     privacy::Party,
     refusal::{COPY_COLLECTED, Refusal, refuse},
 };
 
+/// The recipient of all copies if the names do not fit into one line.
+const ALL_PARTIES: &str = "Все участники дела или их представители";
+
 impl Case {
+    /// Returns the recipient of a step that hands out the copies of all parties. Unless one is `typed`, it names whoever acts for
+    /// each party.
+    pub(crate) fn collectors(&self, typed: &str) -> String {
+        if !typed.trim().is_empty() {
+            return typed.trim().to_owned();
+        }
+        let mut names = Vec::new();
+        for name in self.applicants().map(Applicant::visitor_name) {
+            if !names.contains(&name) {
+                names.push(name);
+            }
+        }
+        let joined = names.join(", ");
+        if joined.chars().count() > LINE_MAX && names.len() > 1 { ALL_PARTIES.to_owned() } else { joined }
+    }
+
     /// Returns the step with which a party got its copy.
     pub fn hand_out_to(&self, id: u32) -> Option<&StepRecord> {
         self.steps().find(|record| match record.step {

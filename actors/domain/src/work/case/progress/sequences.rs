@@ -2,16 +2,13 @@
 //! Both write the ordinary step records.
 
 use crate::{
-    case::{Advanced, Case, Reply, State, Step, check::LINE_MAX, decide::done},
+    case::{Advanced, Case, Reply, State, Step, decide::done},
     catalogue::Route,
     entity::{Context, Decision, Refusal},
-    people::Applicant,
 };
 
 /// The note of a result that nobody decided.
 pub(crate) const AUTOMATIC_NOTE: &str = "Решение принято автоматически: все обязательные запросы исполнены";
-/// The recipient of a service on the spot whose visitors' names do not fit into one line.
-const ALL_PARTIES: &str = "Все участники дела или их представители";
 
 impl Case {
     /// Appends steps to a decision. Returns the reply to the last one, with the warnings of all.
@@ -34,18 +31,6 @@ impl Case {
         Ok(last)
     }
 
-    /// Returns the names of those who have come for the parties. One step hands out the copies of all.
-    fn everybody_present(&self) -> String {
-        let mut names = Vec::new();
-        for name in self.applicants().map(Applicant::visitor_name) {
-            if !names.contains(&name) {
-                names.push(name);
-            }
-        }
-        let joined = names.join(", ");
-        if joined.chars().count() > LINE_MAX && names.len() > 1 { ALL_PARTIES.to_owned() } else { joined }
-    }
-
     pub(crate) fn complete_on_the_spot(
         &self,
         reference: &str,
@@ -53,10 +38,7 @@ impl Case {
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         // The visitors are at the window, so the recipients need not be typed.
-        let received_by = match received_by.trim() {
-            "" => self.everybody_present(),
-            typed => typed.to_owned(),
-        };
+        let received_by = self.collectors(received_by);
         let steps = [
             Step::Accept,
             Step::ReceiveResult { reference: reference.to_owned(), note: String::new() },
