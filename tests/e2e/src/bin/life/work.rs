@@ -28,6 +28,9 @@ const GROWTH_MAX: u64 = 150;
 const NOISE: [(u64, u64, u64); 2] = [(40, 150_000, 0), (600, 1_500_000, 4)];
 /// How often a request that seems to cost too much is measured in all.
 const ROUNDS: usize = 6;
+/// The rows that an idle node may read in a second, and the time that it gets to become idle.
+const IDLE_ROWS_MAX: u64 = 300;
+const IDLE_WITHIN_SECONDS: u32 = 120;
 const REGIONS_MAX: usize = 3;
 const JOURNEYS: [&str; 7] =
     ["start paid", "start issued", "start ready", "start sent", "start order", "at the window", "side lines"];
@@ -154,6 +157,23 @@ async fn grow(centre: &mut Centre, units: u32) {
     centre.claimed = centre.newest_cases().await.into_iter().map(|row| row.case_id).collect();
     // Reports begin with this month or the last.
     centre.pass(DAY * 63).await;
+    wait_until_idle(centre).await;
+}
+
+/// Waits for the scans that the passed days have made due, because their rows would be counted for the first requests.
+/// A node that stays busy is measured all the same.
+async fn wait_until_idle(centre: &Centre) {
+    let rows = async || centre.probe::<[u64; 3]>("work").await[0];
+    let (mut last, mut idle_seconds) = (rows().await, 0);
+    for _ in 0..IDLE_WITHIN_SECONDS {
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        let now = rows().await;
+        idle_seconds = if now - last < IDLE_ROWS_MAX { idle_seconds + 1 } else { 0 };
+        if idle_seconds == 2 {
+            return;
+        }
+        last = now;
+    }
 }
 
 fn lists(names: &str, name: &str) -> bool {
