@@ -50,7 +50,9 @@ pub async fn play(stage: &Stage, stride: usize) -> Vec<String> {
             } else if text.ends_with("press /print")
                 && let Ok(page) = recorder.page(&line.role).await
             {
-                since_print = vec![format!("{} open {}", line.role, page.url.path())];
+                // After a case was added, the register is shown at the address of that post.
+                let register = page.url.path().trim_end_matches("/add");
+                since_print = vec![format!("{} open {register}", line.role)];
             }
             since_print.push(text.to_owned());
             let is_request = ["call", "open", "press", "post"].contains(&line.verb.as_str());
