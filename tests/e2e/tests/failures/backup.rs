@@ -44,7 +44,7 @@ impl BackupCluster {
         // The log is compacted long before the first backup finishes; the archive must still continue from
         // that backup.
         cluster.set("raft", "keep_log_entries", 100);
-        // The backup includes about 150 MB of programs, so disable throttling.
+        // The backup includes about 300 MB of programs, so disable throttling.
         cluster.set("backup", "rate", "0B");
         oknoctl(&cluster, &["backup", "init", "--target", text(&target)]).await.expect("prepared");
         cluster.start_all();
