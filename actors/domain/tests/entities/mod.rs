@@ -16,6 +16,7 @@ mod channel_texts;
 mod channels;
 mod complaints;
 mod complex;
+mod consent;
 mod corrections;
 mod days;
 mod entries;

@@ -73,7 +73,7 @@ fn act() -> impl Strategy<Value = Act> {
     ]
 }
 
-struct Stored<'a>(&'a World);
+pub struct Stored<'a>(pub &'a World);
 
 impl Cases for Stored<'_> {
     type Error = ();

@@ -3,7 +3,10 @@
 use super::cases::{document, start};
 use crate::clients::fixtures::SUSPENSION;
 use crate::histories::{
-    checks::Invariant::{Custody, Money, Offered, Plans},
+    checks::{
+        Invariant::{Custody, Money, Offered, Plans},
+        payer_of,
+    },
     cluster::IN_MEMORY,
     region::{Resident, working},
     services::FEE,
@@ -229,6 +232,7 @@ fn move_case(w: &mut World) -> Option<()> {
     w.run_plan(|_| Ok(vec![(case.id().to_owned(), Action::Annul.because("ошибка"))]))?;
     // The clerk may type the annulled case's payment into the draft before the move. She names its parties in another order.
     let fee = w.maybe(|_| case.head().fee.as_deref().cloned().filter(|_| case.payments().len() == 1));
+    let types_exemption = fee.as_ref().is_some_and(|fee| !fee.exemption.is_empty());
     let mut applicants = Vec::from_iter(case.applicants().cloned());
     applicants.rotate_left(1);
     let submission = Submission {
@@ -243,6 +247,9 @@ fn move_case(w: &mut World) -> Option<()> {
     let opened = start(w, &by, case::Command::Submit(Box::new(submission)));
     w.slot = own;
     opened?;
+    // An exemption in the typed record is the clerk's own entry for the draft's payer.
+    let draft = w.cluster.read::<Case>(&w.cases[free].id).filter(|_| types_exemption);
+    w.cases[free].exempt.extend(draft.and_then(|draft| payer_of(&draft)));
     w.settle();
     // The references of the payments outlive the annulled case.
     let references = case.payments();

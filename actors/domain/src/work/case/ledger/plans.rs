@@ -177,8 +177,8 @@ impl Case {
         let mut open = linked.iter().filter(|one| one.is_open() && self.is_linked_to(one));
         let twin = open.clone().find(|one| one.applicants == self.applicants);
         match twin.or_else(|| open.find(|one| self.shares_batch_with(one))) {
-            Some(next) if self.restrictions().last_withdrawal_ms().is_none() => self.plan_notices(next),
-            _ => Plan::new(),
+            Some(next) => self.plan_notices(next),
+            None => Plan::new(),
         }
     }
 
@@ -191,12 +191,14 @@ impl Case {
                 !one.is_former() && one.representative == own.representative && one.is_surely(own)
             })
         };
+        // The next case takes a choice as a new consent, which would undo a withdrawal in either case.
+        let may_pass = |owners: &[Party]| {
+            let there: Option<Vec<Party>> = owners.iter().map(|own| in_next(own).cloned()).collect();
+            self.objection_ms(owners).is_none()
+                && there.is_some_and(|there| next.objection_ms(&there).is_none())
+        };
         let mut passed = Vec::new();
-        for choice in self
-            .choices()
-            .into_iter()
-            .filter(|one| self.owners_of(one).iter().all(|own| in_next(own).is_some()))
-        {
+        for choice in self.choices().into_iter().filter(|one| may_pass(&self.owners_of(one))) {
             let named = self.parties().into_iter().find(|party| party.id == choice.to.party);
             let party = named.map_or(Some(0), |own| in_next(&own).map(|one| one.id));
             passed.extend(party.map(|party| Addresses { party, ..choice.to.clone() }));

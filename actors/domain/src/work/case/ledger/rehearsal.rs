@@ -207,7 +207,7 @@ impl<'a, C: Cases> Rehearsal<'a, C> {
             if tried.is_err() && after.erased.is_some() {
                 break;
             }
-            // Ignored: nobody may correct the row of a decided case, or one that a system has sent. That must not keep this one wrong.
+            // Ignored: nobody may correct the row of an ended case, or one that a system has sent. That must not keep this one wrong.
             if tried.is_err() && matches!(order.command, Command::Amend(_)) {
                 continue;
             }

@@ -214,7 +214,13 @@ impl Case {
             }
             Command::ChooseNotices(to) if to.all().next().is_some() => {
                 let present = self.members().into_iter().filter(|member| !member.is_former());
-                self.with_newcomers(digest(&BTreeSet::from_iter(present.map(|member| member.id))))
+                let own = self.with_newcomers(digest(&BTreeSet::from_iter(present.map(|member| member.id))));
+                // A choice is a new consent only if the office knew of the withdrawal: it may have passed on within a batch.
+                // Ignored: the only refusal is that the party has left, which changes the digest too.
+                match self.owners_of_new(to).ok().and_then(|owners| self.objection_ms(&owners)) {
+                    Some(withdrawn_ms) => digest(&(&own[..], withdrawn_ms)),
+                    None => own,
+                }
             }
             Command::PutAnswers(_) => digest(&self.answers().map(|answers| answers.body.sha256)),
             Command::CorrectApplicants { ids, .. } if ids.is_empty() => digest(&self.applicants),

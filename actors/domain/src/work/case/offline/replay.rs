@@ -199,7 +199,7 @@ impl Case {
                 let differs = self.stored_choices().all(|own| !own.to.all().eq(to.all()));
                 nothing().with_warning(differs.then(|| self.moved_warning(false, None)))
             }
-            // The address may belong to somebody who has left the case.
+            // The address may belong to somebody who has left the case, or has withdrawn consent.
             Command::ChooseNotices(_) if self.has_other_basis(command, &synced.entry.footing) => {
                 nothing().with_warning(Some(self.moved_warning(false, None)))
             }

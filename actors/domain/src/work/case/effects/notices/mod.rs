@@ -277,7 +277,7 @@ impl Case {
             owners: Vec::new(),
         };
         if level::allows(context.level, level::PARTIES) {
-            choice.owners = self.owners_of_new(&choice.to)?;
+            choice.owners = self.owners_of_new(&choice.to)?.iter().map(|owner| owner.id).collect();
         }
         let mut decision = done(vec![Event::NoticesChosen(Arc::new(choice))], Reply::None);
         decision.timers.push(wake(context.now_ms));

@@ -52,13 +52,13 @@ impl Case {
         self.told.iter().flat_map(|state| &state.choices).map(|(_, choice)| choice.as_ref())
     }
 
-    pub(super) fn owners_of_new(&self, to: &Addresses) -> Result<Vec<u32>, Refusal> {
+    pub(crate) fn owners_of_new(&self, to: &Addresses) -> Result<Vec<Party>, Refusal> {
         let (mut members, named) =
             (self.members(), (to.party != 0).then(|| self.party(to.party)).transpose()?);
         members.retain(|member| {
             !member.is_former() && named.as_ref().is_none_or(|party| party.position == member.position)
         });
-        Ok(holders(&members, to.all()).iter().map(|member| member.id).collect())
+        Ok(holders(&members, to.all()))
     }
 
     /// Returns the members to whom a choice's addresses may belong.
@@ -70,6 +70,14 @@ impl Case {
         };
         members.retain(|one| choice.owners.contains(&one.id) || choice.owners.is_empty() && was_there(one));
         holders(&members, choice.to.all())
+    }
+
+    /// Returns when consent was last withdrawn by one of these owners of an address, or by a party for whom one of them acts.
+    /// Only a later choice is a new consent.
+    pub(crate) fn objection_ms(&self, owners: &[Party]) -> Option<i64> {
+        let mut parties = self.parties();
+        parties.retain(|party| owners.iter().any(|owner| owner.position == party.position));
+        owners.iter().chain(&parties).filter_map(|one| self.consent_withdrawn_ms(one)).max()
     }
 
     /// Returns the choices in force. The one that names no party comes first.
@@ -115,8 +123,7 @@ impl Case {
         {
             let (owners, mut parties) = (holders(&self.owners_of(choice), [to]), self.parties());
             parties.retain(|party| owners.iter().any(|owner| owner.position == party.position));
-            let objects =
-                owners.iter().chain(&parties).any(|one| self.consent_withdrawn_ms(one) >= Some(choice.at_ms));
+            let objects = self.objection_ms(&owners) >= Some(choice.at_ms);
             let name = parties.iter().min_by_key(|party| party.id).map(Party::name).unwrap_or_default();
             let has_collected = parties.iter().all(|party| self.hand_out_to(party.id).is_some());
             all.push(Recipient {
