@@ -47,7 +47,14 @@ fn submission(opening: Opening, fee: Option<FeeRecord>) -> Submission {
 fn payment(w: &mut World, kopecks: u64) -> FeeRecord {
     let earlier = w.payments.keys().next().cloned().filter(|_| !w.varies());
     let reference = earlier.unwrap_or_else(|| format!("payment-{}", w.cluster.commands));
-    w.payments.entry(reference.clone()).or_insert(kopecks);
+    let mut cases = w.cases.iter().filter_map(|tracked| tracked.seen.as_ref());
+    let is_listed =
+        cases.any(|case| case.bound_payments().iter().any(|one| one.reference.contains(&reference)));
+    let total = w.payments.entry(reference.clone()).or_insert(kopecks);
+    // While no case lists the payment, the product knows no other sum of it than this one.
+    if !is_listed {
+        *total = kopecks.max(*total);
+    }
     FeeRecord { reference, paid_kopecks: kopecks, ..FeeRecord::default() }
 }
 
