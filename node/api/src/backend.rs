@@ -170,15 +170,26 @@ impl Backend {
     ) -> CallResult {
         let (origin, deadline) =
             (Origin { principal, workstation: workstation.to_owned() }, Instant::now() + timeout);
-        if let AnyCommand::Case(own) = &command
-            && let Err(failure) = Box::pin(self.prepare_for_task(&origin, &target.id, own, deadline)).await
+        let prepared = match &command {
+            AnyCommand::Case(own) => {
+                Box::pin(self.prepare_for_task(&origin, &target.id, own, deadline)).await
+            }
+            _ => Ok(None),
+        };
+        let lender = match prepared {
+            Ok(lender) => lender,
+            Err(Failure::Refused(refusal)) => return CallResult::Refused(refusal),
+            Err(other) => {
+                return CallResult::NotApplied { reason: other.reason().to_owned(), retry_after_ms: 0 };
+            }
+        };
+        let result = self.send_internal(origin, self.query.request_id(), target, command, deadline).await;
+        if let (Some(lender), CallResult::Done { .. }) = (lender, &result)
+            && let Err(failure) = Box::pin(self.judge_returned(&lender, deadline)).await
         {
-            return match failure {
-                Failure::Refused(refusal) => CallResult::Refused(refusal),
-                other => CallResult::NotApplied { reason: other.reason().to_owned(), retry_after_ms: 0 },
-            };
+            return CallResult::Unknown { reason: failure.reason().to_owned() };
         }
-        self.send_internal(origin, self.query.request_id(), target, command, deadline).await
+        result
     }
 
     /// Sends a command of the node past the gate for cases. Only that gate may call this for a case.

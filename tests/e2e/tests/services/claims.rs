@@ -128,14 +128,17 @@ async fn record_fee_refuses_what_put_payment_refuses() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn moved_money_goes_back_when_its_draft_is_erased_or_becomes_a_strangers() {
     let (cluster, officer) = centre().await;
-    let (old, draft) = moved(&cluster, 1).await;
-    let (record, reason) = (format!("case/{draft}"), "Обращение".into());
-    cluster
-        .admin()
-        .call(v1::EraseRecordRequest { record, reason, confirm_open: true, ..Default::default() })
-        .await
-        .unwrap();
-    assert_eq!(refundable(&officer, &old).await, FEE);
+    // The leader judges claims four times a second, so it meets some of these erasures halfway.
+    for visitor in 10..70 {
+        let (old, draft) = moved(&cluster, visitor).await;
+        let (record, reason) = (format!("case/{draft}"), "Обращение".into());
+        cluster
+            .admin()
+            .call(v1::EraseRecordRequest { record, reason, confirm_open: true, ..Default::default() })
+            .await
+            .unwrap();
+        assert_eq!(refundable(&officer, &old).await, FEE, "{visitor}");
+    }
 
     let (old, draft) = moved(&cluster, 2).await;
     replace_applicant(&cluster, &draft, 3);

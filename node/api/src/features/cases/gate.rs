@@ -253,19 +253,55 @@ impl Backend {
         Ok(())
     }
 
-    /// Does what a task's command implies. The task then sends the command itself.
+    /// Returns the annulled case to which a draft's money goes back, if the command erases that draft.
+    pub(crate) fn lender_of(&self, id: &str, command: &Command) -> Result<Option<String>> {
+        if !matches!(command, Command::Erase(_)) || !self.can_judge() {
+            return Ok(None);
+        }
+        let Some(read) = self.blocking_read(|| self.query.case(id))? else { return Ok(None) };
+        // Money that was used or refunded stays spent, although the erased case no longer says so.
+        let is_unspent = read.value.head().due.is_none() && read.value.refunds().next().is_none();
+        Ok(read.value.moved_from().filter(|_| is_unspent).map(str::to_owned))
+    }
+
+    /// Judges the money that an annulled case has got back from an erased draft. The draft lists that money until its erasure, so
+    /// the leader's task may have disputed it in between. A dispute is therefore judged once more.
+    pub(crate) async fn judge_returned(&self, id: &str, deadline: Instant) -> Result<()> {
+        self.catch_up(deadline).await?;
+        let found = self.blocking_read(|| self.query.case(id))?;
+        if found.is_none_or(|read| read.value.payments().is_empty()) {
+            return Ok(());
+        }
+        self.judge_payments(id, self.query.request_id(), deadline).await?;
+        self.catch_up(deadline).await?;
+        let case = self.case(id)?;
+        for payment in
+            case.payments().into_iter().filter(|one| case.claim_on(one).standing == Standing::Disputed)
+        {
+            let command = ledger::Command::SettleDispute { reference: payment.reference, overrule: false };
+            match self.send_as_node(id, command.into(), self.query.request_id(), deadline).await {
+                // The case is blocked, or somebody else has settled that dispute meanwhile.
+                Err(Failure::Refused(_)) => continue,
+                sent => sent?,
+            };
+            self.judge_payments(id, self.query.request_id(), deadline).await?;
+        }
+        Ok(())
+    }
+
+    /// Does what a task's command implies. The task then sends the command itself. Returns what [`Self::lender_of`] does.
     pub(crate) async fn prepare_for_task(
         &self,
         origin: &Origin,
         id: &str,
         command: &Command,
         deadline: Instant,
-    ) -> Result<()> {
+    ) -> Result<Option<String>> {
         if matches!(command, Command::Erase(_)) {
             self.prepare_erasure(id, deadline).await?;
         }
         if !command.is_rehearsed() {
-            return Ok(());
+            return Ok(None);
         }
         self.catch_up(deadline).await?;
         let mut orders =
@@ -274,7 +310,7 @@ impl Backend {
         for order in orders {
             self.send_as_node(&order.case, order.command, self.query.request_id(), deadline).await?;
         }
-        Ok(())
+        self.lender_of(id, command)
     }
 }
 
@@ -326,6 +362,7 @@ impl WriteCall {
             None => {
                 let mut orders = self.rehearse(&origin, plan, self.context.deadline).await?;
                 let last = orders.pop().ok_or_else(unexpected_reply)?;
+                let lender = self.lender_of(id, &last.command)?;
                 let own = AnyCommand::Case(last.command);
                 if !orders.is_empty() {
                     self.expect_reach(&target, &own).await?;
@@ -342,6 +379,9 @@ impl WriteCall {
                     self.judge_payments(other, self.query.request_id(), self.context.deadline)
                         .await
                         .map_err(unknown)?;
+                }
+                if let Some(lender) = lender {
+                    Box::pin(self.judge_returned(&lender, self.context.deadline)).await.map_err(unknown)?;
                 }
                 sent
             }
