@@ -112,6 +112,7 @@ pub fn resolve_windows(directory: &Directory, office: &str, mut command: Command
         | Command::ReturnToQueue { window, .. }
         | Command::OpenWindow { window }
         | Command::CloseWindow { window }
+        | Command::Vacate { window, .. }
         | Command::StartBreak { window, .. }
         | Command::Consult { window, .. } => resolve(window),
         _ => {}

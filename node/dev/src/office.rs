@@ -59,7 +59,11 @@ async fn close_windows(officer: &DemoClient, office: &str) -> Result<()> {
         desks.into_iter().filter(|desk| desk.state() == proto::DeskState::Open && desk.ticket.is_none())
     {
         officer
-            .read(proto::CloseWindowRequest { meta: None, office: office.into(), window: desk.window })
+            .read(proto::CloseWindowRequest {
+                office: office.into(),
+                window: desk.window,
+                ..Default::default()
+            })
             .await?;
     }
     Ok(())

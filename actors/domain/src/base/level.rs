@@ -57,6 +57,8 @@ pub const CLAIMS: u32 = 12;
 pub const DELIVERIES: u32 = 12;
 /// The level at which a rating ends with its annulled case, and a complaint outlives its case with its person's keys.
 pub const AFTER_CASES: u32 = 12;
+/// The level at which a head closes a window that has a visitor.
+pub const VACATING: u32 = 12;
 
 /// Returns true if a cluster at `level` may use a feature that requires `needed`.
 pub const fn allows(level: u32, needed: u32) -> bool {

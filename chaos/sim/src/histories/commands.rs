@@ -54,7 +54,7 @@ kinds! {
     queue: queue::Command { Book CancelBooking CheckIn ImportBooking Guest ReviewBookings EraseVisitor TakeBackBooking }
     except {
         TakeTicket CallNext Begin Finish CallNumber CallAgain PutOff Redirect Bind ReturnToQueue Leave OpenWindow CloseWindow
-        StartBreak Unattended Attended CloseDay Outside SetNote Consult Reinstate
+        StartBreak Unattended Attended CloseDay Outside SetNote Consult Reinstate Vacate
     } "They belong to the hall, which the cluster simulator and the laws of replay run.";
     guest: queue::GuestCommand { Book Move Cancel } except { SendCode UseCode } "The region of the histories sends no text messages.";
     directory: directory::Command {

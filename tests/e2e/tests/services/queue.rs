@@ -177,7 +177,7 @@ async fn a_day_in_the_hall_from_booking_to_statistics() {
         proto::StartBreakRequest { meta: None, office: OFFICE.into(), window: "1".into(), minutes: 10 };
     officer.call(pause).await.expect("a break");
     assert_eq!(refused(officer.call_next(OFFICE, "1").await), "WINDOW_ON_BREAK");
-    let close = proto::CloseWindowRequest { meta: None, office: OFFICE.into(), window: "1".into() };
+    let close = proto::CloseWindowRequest { office: OFFICE.into(), window: "1".into(), ..Default::default() };
     officer.call(close).await.expect("the window closes");
     assert_eq!(refused(officer.call_next(OFFICE, "1").await), "WINDOW_CLOSED");
 

@@ -582,7 +582,7 @@ impl Entity for Queue {
             (_, Command::Guest(_)) if context.origin.principal.id != RECEIPT_PORTAL => {
                 Err(access::denied(context))
             }
-            ("operator", Command::CloseDay) => access::head_of(context, office),
+            ("operator", Command::CloseDay | Command::Vacate { .. }) => access::head_of(context, office),
             ("operator", Command::Book { .. } | Command::CancelBooking { .. }) => {
                 access::books_for(context, office)
             }

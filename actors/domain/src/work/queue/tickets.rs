@@ -70,6 +70,7 @@ impl Queue {
             Command::Leave { ticket } => self.leave(ticket, at),
             Command::OpenWindow { window } => self.open_window(window, at),
             Command::CloseWindow { window } => self.close_window(window, at),
+            Command::Vacate { ticket, window } => self.vacate(ticket, window, at),
             Command::StartBreak { window, minutes } => self.start_break(window, *minutes, at),
             Command::Unattended { window, term } => self.unattended(window, *term, at),
             Command::Attended { window, term } => self.attended(window, *term, at),
@@ -390,13 +391,13 @@ impl Queue {
         Ok(draft.reply_ticket(ticket))
     }
 
-    fn redirect(
+    /// Returns a ticket that this window has called or is serving, with the time of that service added to its earlier ones.
+    pub(super) fn released_by(
         &self,
         name: &TicketRef,
         window: &str,
-        to: &Destination,
         at: &QueueContext<'_>,
-    ) -> Result<Decision<Self>, Refusal> {
+    ) -> Result<Ticket, Refusal> {
         self.known_window(window, at)?;
         let mut ticket = self.ticket_of_today(name, at)?.clone();
         match &ticket.state {
@@ -410,6 +411,17 @@ impl Queue {
             | TicketState::Finished { .. }
             | TicketState::Closed { .. }) => return Err(wrong_state(other, "called, in-service")),
         }
+        Ok(ticket)
+    }
+
+    fn redirect(
+        &self,
+        name: &TicketRef,
+        window: &str,
+        to: &Destination,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        let mut ticket = self.released_by(name, window, at)?;
         if ticket.redirects >= REDIRECTS_MAX {
             return Err(refuse(TICKET_LIMIT).with("redirects", format!("at most {REDIRECTS_MAX}")));
         }

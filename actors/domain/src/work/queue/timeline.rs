@@ -91,6 +91,8 @@ impl Timeline {
         let (last_ms, last) = self.last();
         if last != what && matches!(what, Move::Begun | Move::Redirected | Move::Finished) {
             self.steps.push((now_ms.max(last_ms), what));
+        } else if (last, what) == (Move::Begun, Move::ReturnedToHead) {
+            self.steps.push((now_ms.max(last_ms), Move::Returned));
         }
     }
 

@@ -136,7 +136,7 @@ pub enum Command {
         service: String,
         category: String,
         slot_ms: i64,
-        /// The booking party's own reference. It must contain no personal data.
+        /// Free text from whoever books, such as a case number or a name and a telephone. An erasure removes it.
         reference: String,
     },
     CancelBooking {
@@ -181,6 +181,11 @@ pub enum Command {
     TakeBackBooking(BookingRef),
     /// Returns a ticket that was closed as a no-show to its place in the queue.
     Reinstate(TicketRef),
+    /// Closes a window whose officer is gone, and returns its visitor to the head of the queue.
+    Vacate {
+        ticket: TicketRef,
+        window: String,
+    },
 }
 
 rows! { Command {
@@ -207,6 +212,7 @@ rows! { Command {
     Self::Leave { .. } => completes(&[Method::LeaveQueue]),
     Self::OpenWindow { .. } => completes(&[Method::OpenWindow]),
     Self::CloseWindow { .. } => completes(&[Method::CloseWindow]),
+    Self::Vacate { .. } => completes(&[Method::CloseWindow]).since(level::VACATING),
     Self::StartBreak { .. } => completes(&[Method::StartBreak]),
     Self::Unattended { .. } => completes(&[]),
     Self::Attended { .. } => completes(&[]),
@@ -224,43 +230,6 @@ rows! { Command {
     Self::Consult { about, .. } if !about.topic.is_empty() || about.seconds.is_some() => completes(&[Method::RecordConsultation]).since(level::RULES),
     Self::Consult { .. } => completes(&[Method::RecordConsultation]).since(level::NUMBERS),
 } }
-
-impl Command {
-    /// Returns the window that issues the command, if any. A workstation may act only for its own.
-    pub(super) fn window(&self) -> Option<&String> {
-        match self {
-            Self::CallNext { window }
-            | Self::Begin { window, .. }
-            | Self::Finish { window, .. }
-            | Self::CallNumber { window, .. }
-            | Self::CallAgain { window, .. }
-            | Self::PutOff { window, .. }
-            | Self::Redirect { window, .. }
-            | Self::ReturnToQueue { window, .. }
-            | Self::OpenWindow { window }
-            | Self::CloseWindow { window }
-            | Self::StartBreak { window, .. } => Some(window),
-            Self::Consult { window, .. } => Some(window).filter(|window| !window.is_empty()),
-            Self::TakeTicket { .. }
-            | Self::Bind { .. }
-            | Self::Leave { .. }
-            | Self::Unattended { .. }
-            | Self::Attended { .. }
-            | Self::Book { .. }
-            | Self::ImportBooking(_)
-            | Self::Guest(_)
-            | Self::ReviewBookings
-            | Self::EraseVisitor(_)
-            | Self::TakeBackBooking(_)
-            | Self::Reinstate(_)
-            | Self::CancelBooking { .. }
-            | Self::CheckIn { .. }
-            | Self::CloseDay
-            | Self::Outside(_)
-            | Self::SetNote { .. } => None,
-        }
-    }
-}
 
 /// The destination of a redirected visitor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

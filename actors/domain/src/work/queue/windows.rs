@@ -6,7 +6,7 @@
 //! workstation returns.
 
 use super::{
-    Due, Event, Move, Moved, Queue, Reply, TicketState,
+    Command, Due, Event, Move, Moved, Queue, Reply, Ticket, TicketRef, TicketState,
     builder::{Builder, QueueContext},
 };
 use crate::{
@@ -74,6 +74,44 @@ impl WindowRecord {
             (None, WindowState::Open) => "open",
             (None, WindowState::Break { .. }) => "break",
             (None, WindowState::Closed) => "closed",
+        }
+    }
+}
+
+impl Command {
+    /// Returns the window that issues the command, if any. A workstation may act only for its own.
+    pub(super) fn window(&self) -> Option<&String> {
+        match self {
+            Self::CallNext { window }
+            | Self::Begin { window, .. }
+            | Self::Finish { window, .. }
+            | Self::CallNumber { window, .. }
+            | Self::CallAgain { window, .. }
+            | Self::PutOff { window, .. }
+            | Self::Redirect { window, .. }
+            | Self::ReturnToQueue { window, .. }
+            | Self::OpenWindow { window }
+            | Self::CloseWindow { window }
+            | Self::Vacate { window, .. }
+            | Self::StartBreak { window, .. } => Some(window),
+            Self::Consult { window, .. } => Some(window).filter(|window| !window.is_empty()),
+            Self::TakeTicket { .. }
+            | Self::Bind { .. }
+            | Self::Leave { .. }
+            | Self::Unattended { .. }
+            | Self::Attended { .. }
+            | Self::Book { .. }
+            | Self::ImportBooking(_)
+            | Self::Guest(_)
+            | Self::ReviewBookings
+            | Self::EraseVisitor(_)
+            | Self::TakeBackBooking(_)
+            | Self::Reinstate(_)
+            | Self::CancelBooking { .. }
+            | Self::CheckIn { .. }
+            | Self::CloseDay
+            | Self::Outside(_)
+            | Self::SetNote { .. } => None,
         }
     }
 }
@@ -206,6 +244,20 @@ impl Queue {
         Ok(self.set_desk(self.desk_in(window, WindowState::Closed, at), at))
     }
 
+    /// Closes a window together with returning its visitor, so that no automatic call comes between the two.
+    pub(super) fn vacate(
+        &self,
+        name: &TicketRef,
+        window: &str,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        let mut draft = self.draft(at);
+        return_to_head(self.released_by(name, window, at)?, window, &mut draft);
+        let desk = Arc::new(self.desk_in(window, WindowState::Closed, at));
+        draft.events.push(Event::WindowChanged(Arc::clone(&desk)));
+        Ok(draft.done(Reply::Window(desk)))
+    }
+
     pub(super) fn start_break(
         &self,
         window: &str,
@@ -299,13 +351,7 @@ impl Queue {
         draft.events.push(Event::WindowChanged(Arc::new(desk)));
         let held = self.held_by(window, draft.at.day);
         if let Some(held) = held.filter(|held| matches!(held.state, TicketState::Called { .. })) {
-            let mut ticket = held.clone();
-            ticket.state = TicketState::Waiting;
-            ticket.at_head = true;
-            ticket.calls = 0;
-            // Even if the ticket is bound to this unattended window, any window that serves its group may now
-            // call it.
-            draft.moved(ticket, Move::ReturnedToHead, window);
+            return_to_head(held.clone(), window, draft);
         }
     }
 
@@ -395,6 +441,13 @@ impl Queue {
             Some(draft.events)
         })
     }
+}
+
+/// Returns the visitor of a window that no longer works to the head of the queue. Even if the ticket is bound to that
+/// window, any window that serves its group may now call it.
+fn return_to_head(ticket: Ticket, window: &str, draft: &mut Builder<'_>) {
+    let ticket = Ticket { state: TicketState::Waiting, at_head: true, calls: 0, ..ticket };
+    draft.moved(ticket, Move::ReturnedToHead, window);
 }
 
 /// Refuses an attendance report from a former leader. If it was paused, it has missed workstations'

@@ -313,7 +313,11 @@ async fn open_window(call: WriteCall, message: v1::OpenWindowRequest) -> Result<
 async fn close_window(call: WriteCall, message: v1::CloseWindowRequest) -> Result<v1::CloseWindowResponse> {
     required("window", &message.window)?;
     let office = call.resolve_office(&message.office);
-    let command = Command::CloseWindow { window: message.window };
+    let window = message.window;
+    let command = match message.returned_ticket {
+        Some(ticket) => Command::Vacate { ticket: wire::ticket_from("returned_ticket", ticket)?, window },
+        None => Command::CloseWindow { window },
+    };
     let (desk, meta) = call.window_command(&office, command).await?;
     Ok(v1::CloseWindowResponse { meta, desk })
 }

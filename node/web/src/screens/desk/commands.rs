@@ -38,6 +38,7 @@ macro_rules! commands {
                 .route("/desk/call-number", CLERKS, post(call_number))
                 .route("/desk/redirect", CLERKS, post(redirect))
                 .route("/desk/end", CLERKS, post(end))
+                .route("/desk/vacate", HEADS, post(vacate))
                 $(.route($path, CLERKS, post(async |signed: SignedIn, Form(act): Form<CommandForm>| -> PageResult {
                     let office = signed.office()?.code.clone();
                     let meta = forms::meta(&act.request, 0);
@@ -50,7 +51,7 @@ macro_rules! commands {
 
 commands! {
     "/desk/open" => OpenWindowRequest { window: own_window };
-    "/desk/close" => CloseWindowRequest { window: own_window };
+    "/desk/close" => CloseWindowRequest { window: own_window, returned_ticket: nobody };
     "/desk/break" => StartBreakRequest { window: own_window, minutes: minutes };
     "/desk/call-next" => CallNextRequest { window: own_window };
     "/desk/call-again" => CallAgainRequest { ticket: ticket, window: own_window };
@@ -70,7 +71,8 @@ fn desk() -> axum::response::Response {
 pub fn own_window(signed: &SignedIn, _: &impl Sized) -> PageResult<String> {
     match signed.window() {
         "" => {
-            let message = signed.l.t("Этот компьютер не стоит у окна", "This computer stands at no window");
+            let message =
+                signed.l.t("Этот компьютер не стоит у окна", "This computer is not assigned to a window");
             Err(PageError::new(signed.l, message))
         }
         window => Ok(window.to_owned()),
@@ -79,6 +81,10 @@ pub fn own_window(signed: &SignedIn, _: &impl Sized) -> PageResult<String> {
 
 fn ticket(_: &SignedIn, act: &CommandForm) -> PageResult<Option<v1::TicketRef>> {
     Ok(reference(&act.ticket))
+}
+
+fn nobody(_: &SignedIn, _: &CommandForm) -> PageResult<Option<v1::TicketRef>> {
+    Ok(None)
 }
 
 fn missed(_: &SignedIn, act: &CommandForm) -> PageResult<bool> {
@@ -123,9 +129,9 @@ pub fn work_page(ticket: &v1::Ticket) -> (String, &'static str, &'static str) {
 /// Returns the page that handles a visit purpose: its path, and the button label in Russian and English.
 pub fn purpose_page(purpose: VisitPurpose) -> (&'static str, &'static str, &'static str) {
     match purpose {
-        VisitPurpose::CollectResult => ("/handing-out", "Перейти к выдаче", "Hand out"),
+        VisitPurpose::CollectResult => ("/handing-out", "Перейти к выдаче", "Go to the hand-out"),
         VisitPurpose::AskStatus => ("/cases", "Найти дело", "Find the case"),
-        _ => ("/reception", "Перейти к приёму", "Open the application"),
+        _ => ("/reception", "Перейти к приёму", "Go to the reception"),
     }
 }
 
@@ -173,7 +179,7 @@ async fn call_number(signed: SignedIn, Form(act): Form<CommandForm>) -> PageResu
         let invalid = |message| PageError::new(l, "").with_field("number", message);
         match okno_client::tickets::find(&all, &act.number)[..] {
             [ticket] => name(ticket),
-            [] => return Err(invalid(l.t("Такой талон сейчас не ждёт", "No such ticket waits now"))),
+            [] => return Err(invalid(l.t("Такой талон сейчас не ждёт", "No such ticket is waiting"))),
             _ => {
                 return Err(invalid(
                     l.t("Таких несколько: введите с буквой", "There are several: type the letter too"),
@@ -204,6 +210,18 @@ async fn redirect(signed: SignedIn, Form(act): Form<CommandForm>) -> PageResult 
     };
     signed.call(request).await?;
     Ok(desk())
+}
+
+/// Closes a window from the head's page. The visitor whom the page showed there returns to the head of the queue.
+async fn vacate(signed: SignedIn, posted: Posted) -> PageResult<Redirect> {
+    let request = v1::CloseWindowRequest {
+        meta: posted.meta(),
+        office: posted.text("office"),
+        window: posted.text("window"),
+        returned_ticket: reference(posted.get("ticket")),
+    };
+    signed.call(request).await?;
+    Ok(Redirect::to(&url_with("/head", &[("office", posted.get("office"))])))
 }
 
 /// Ends the day of the whole office.

@@ -1,5 +1,6 @@
 //! The `oknoctl queue` subcommands that open and close an office's windows and end its day.
 
+use super::ticket_ref;
 use crate::cli::{
     Failure, Session, attend,
     output::{self, enum_name, table},
@@ -19,7 +20,13 @@ pub enum WindowCommand {
     /// Open a window, or end its break
     OpenWindow(WindowArgs),
     /// Close a window
-    CloseWindow(WindowArgs),
+    CloseWindow {
+        #[command(flatten)]
+        at: WindowArgs,
+        /// Number of the ticket at the window, which returns to the head of the queue; for a head
+        #[arg(long, value_name = "TICKET")]
+        return_ticket: Option<String>,
+    },
     /// Start a break, which ends when its time is up or when the window calls the next visitor
     Break {
         #[command(flatten)]
@@ -56,8 +63,12 @@ pub async fn run(session: &Session, command: WindowCommand) -> Result<(), Failur
             let response = session.call(OpenWindowRequest { meta, office, window }).await?;
             output::print(session.format, &response, |r| desks(r.desk.as_slice()));
         }
-        WindowCommand::CloseWindow(WindowArgs { office, window }) => {
-            let response = session.call(CloseWindowRequest { meta, office, window }).await?;
+        WindowCommand::CloseWindow { at: WindowArgs { office, window }, return_ticket } => {
+            let returned_ticket = match return_ticket {
+                Some(number) => Some(ticket_ref(session, &office, number, None).await?),
+                None => None,
+            };
+            let response = session.call(CloseWindowRequest { meta, office, window, returned_ticket }).await?;
             output::print(session.format, &response, |r| desks(r.desk.as_slice()));
         }
         WindowCommand::Break { at: WindowArgs { office, window }, minutes } => {

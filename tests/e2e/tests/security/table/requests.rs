@@ -92,6 +92,7 @@ impl Values {
             "RemoveWindow.number": "99", "PutQueueSettings.settings": {"office": office},
             "PutAccount.password": "запасной пароль 7 окон", "RevokeGrant.kind": "portal", "TransferLeader.to": 99,
             "AskChannels.code": "side", "ChooseNotices.email": "primer@example.org", "OpenCase.ticket": null,
+            "CloseWindow.returned_ticket": null,
             "OpenCase.answers_json": null, "ReturnFile.id": file, "InviteMachine.code": "ABCD2345".repeat(3),
             "RestartConnector.name": "absent", "ReadSigned.signature": file, "ReadSigned.power_of_attorney": null, "FindIssuer.code": "000-001", "SubmitApplication.case_id": null,
             "SubmitApplication.application": {"office": office, "service": SERVICE, "applicants": [person]},
