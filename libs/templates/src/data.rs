@@ -79,7 +79,18 @@ pub struct Consultation {
     /// The service discussed. Its fields are empty for general advice.
     pub service: Service,
     pub documents: Vec<RequiredDocument>,
+    /// The usual fee, and then the sums that may replace it. It is empty if the service lists no fee.
+    pub fees: Vec<Price>,
     pub note: String,
+}
+
+/// A sum that a service may cost.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Price {
+    /// The name of the fee, or the circumstance in which this sum replaces it.
+    pub name: String,
+    /// The sum, formatted as `1 300,00 руб.`, or a phrase.
+    pub amount: String,
 }
 
 /// A document that a service requires.

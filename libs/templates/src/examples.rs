@@ -5,8 +5,8 @@ use crate::{
     Form,
     data::{
         Act, Address, AnswerLine, Applicant, Case, Consultation, Document, Fee, IdentityDocument, Office,
-        Original, Outcome, Party, Payee, Payer, Payment, Register, RegisterRow, RequiredDocument, Service,
-        Ticket,
+        Original, Outcome, Party, Payee, Payer, Payment, Price, Register, RegisterRow, RequiredDocument,
+        Service, Ticket,
     },
     payment,
 };
@@ -74,6 +74,12 @@ pub fn consultation() -> Consultation {
             needed("Договор или иное основание права", "оригинал и копия", "обязательно"),
             needed("Согласие супруга", "оригинал", "если относится к вам"),
             needed("Сведения об уплате пошлины", "любой", "запросим сами"),
+        ],
+        fees: vec![
+            Price {
+                name: "Государственная пошлина".into(), amount: "4 000,00 руб.".into()
+            },
+            Price { name: "Льгота: ветеран".into(), amount: "не взимается".into() },
         ],
         note: "Приходите вместе со вторым собственником.".into(),
     }

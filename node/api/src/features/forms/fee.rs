@@ -3,12 +3,32 @@
 use okno_client::money::roubles;
 use okno_domain::{
     case::{Case, FeeStatus},
-    catalogue::Dated,
+    catalogue::{Dated, Service},
 };
 use okno_templates::{data, payment};
 
 pub fn written(kopecks: u64) -> String {
     roubles(i64::try_from(kopecks).unwrap_or(i64::MAX))
+}
+
+/// Lists what a service may cost somebody who has not applied yet.
+pub fn prices(service: &Service) -> Vec<data::Price> {
+    let Some(fee) = &service.details.fee else { return Vec::new() };
+    let price = |name: String, kopecks: u64| data::Price {
+        name,
+        amount: if kopecks == 0 { "не взимается".to_owned() } else { written(kopecks) },
+    };
+    let mut all = vec![price(fee.name.ru.clone(), fee.kopecks)];
+    all.extend(fee.legal_entity_kopecks.map(|kopecks| price("Для организаций".to_owned(), kopecks)));
+    all.extend(
+        service.details.rules.iter().filter_map(|rule| Some(price(rule.name.clone(), rule.fee_kopecks?))),
+    );
+    all.extend(fee.assessed_above.map(|kopecks| data::Price {
+        name: format!("При стоимости выше {}", written(kopecks)),
+        amount: "рассчитаем на приёме".to_owned(),
+    }));
+    all.extend(fee.exemptions.iter().map(|one| price(format!("Льгота: {}", one.name.ru), one.kopecks)));
+    all
 }
 
 /// Returns the fee's data. Without a fee it has only the payments, which may stem from an earlier edition.

@@ -265,6 +265,7 @@ async fn render_consultation(
         printed: sheets::act(&world.directory, &office, &now(&call)),
         service: sheets::service(&world.catalogue, &service),
         documents: world.catalogue.service(&service).map(sheets::needed).unwrap_or_default(),
+        fees: world.catalogue.service(&service).map(fee::prices).unwrap_or_default(),
         note: message.note,
     };
     let sheet = call.render_form(Form::Consultation, "", consultation).await?.html;
