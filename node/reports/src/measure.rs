@@ -145,9 +145,9 @@ figures! {
     "complaints_rejected" ComplaintEnded Outcome("rejected"), Count, Count "Отклонено" "Rejected";
     "complaints_forwarded" ComplaintEnded Outcome("forwarded"), Count, Count "Перенаправлено" "Forwarded";
     "complaints_late" ComplaintEnded Bad, Count, Count "Рассмотрено позже срока" "Ended late";
-    "marks" Rating All, Count, Count "Оценок" "Marks";
-    "mark_average" Rating All, Average(Value), Number "Средняя оценка" "Average mark";
-    "mark_good_share" Rating All, Share(Good), Percent "Оценок 4 и 5, %" "Marks of 4 and 5, %";
+    "marks" Rating All, Count, Count "Оценок" "Ratings";
+    "mark_average" Rating All, Average(Value), Number "Средняя оценка" "Average rating";
+    "mark_good_share" Rating All, Share(Good), Percent "Оценок 4 и 5, %" "Ratings of 4 and 5, %";
 }
 
 pub fn find(code: &str) -> Option<&'static MeasureDef> {

@@ -99,6 +99,8 @@ function trouble(form, words) {
   form.querySelectorAll('.wrong').forEach((note) => note.remove());
   form.querySelectorAll('.faulty').forEach((field) => field.classList.remove('faulty'));
   if (!words) return;
+  // A message about the whole form links to its fields. A lone message only stands beside its field.
+  const isSummary = $('p:not([data-field])', words)?.textContent.trim();
   for (const note of words.querySelectorAll('[data-field]')) {
     const field = form.elements[note.dataset.field];
     if (!field?.setAttribute) continue;
@@ -109,7 +111,15 @@ function trouble(form, words) {
     field.after(beside);
     field.closest('.field')?.classList.add('faulty');
     field.closest('details')?.setAttribute('open', '');
-    note.remove();
+    const label = (field.getAttribute('aria-label') || field.labels?.[0]?.textContent)?.replace('*', '').trim();
+    if (isSummary && label) {
+      const link = document.createElement('a');
+      link.href = `#${link.dataset.focus = field.id ||= field.name}`;
+      link.textContent = label;
+      note.prepend(link, ': ');
+    } else {
+      note.remove();
+    }
   }
   // A form in the strip can be redrawn at any time, so its errors go above the page.
   const place = form.closest('main') ? form : $('main').firstElementChild;
@@ -719,7 +729,8 @@ addEventListener('focus', () => {
 setInterval(() => {
   for (const time of document.querySelectorAll('[data-running]')) {
     const seconds = ++time.dataset.running;
-    time.textContent = `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`;
+    const [s, min] = document.documentElement.lang === 'en' ? ['s', 'min'] : ['с', 'мин'];
+    time.textContent = seconds < 60 ? `${seconds}\xa0${s}` : `${Math.floor(seconds / 60)}\xa0${min}`;
     time.classList.toggle('late', seconds > time.dataset.norm);
   }
   if (socket?.readyState === 1 && Date.now() - heard > 9000) onward(socket);

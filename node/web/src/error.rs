@@ -102,7 +102,7 @@ impl PageError {
         // done twice.
         let wait = l.t(
             "Система сейчас не отвечает. Ничего не потеряно, запрос повторится сам.",
-            "The system does not answer now. Nothing is lost; the request is repeated by itself.",
+            "The system is not responding. Nothing is lost; the request will be retried automatically.",
         );
         Self {
             l,
@@ -142,7 +142,7 @@ impl PageError {
 
     pub fn title(&self) -> &'static str {
         match self.needs_link() {
-            true => self.l.t("Нужна связь с центром", "This needs the line"),
+            true => self.l.t("Нужна связь с центром", "This needs a connection to the centre"),
             false => self.l.t("Не получилось", "That did not work"),
         }
     }
@@ -169,7 +169,7 @@ impl PageError {
                 p { a.button href="/sign-in" { (l.t("Войти", "Sign in")) } }
             } @else {
                 @if posted { p { (l.t("Вернитесь назад: то, что вы ввели, осталось в форме.", "Go back: what you typed is still in the form.")) } }
-                p { a #way-out.button.second[posted] href=(home) { (l.t("Перейти на главную", "Go to the first page")) } }
+                p { a #way-out.button.second[posted] href=(home) { (l.t("Перейти на главную", "Go to the home page")) } }
             }
         }
     }

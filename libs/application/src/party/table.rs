@@ -33,11 +33,11 @@ pub static ROWS: &[&[Field]] = &[
             .titled("серия документа", "series of the document"),
         line("identity.number", "Номер", "Number", BEARERS).source("document.number").input("document")
             .asked("Серия и номер", "Series and number").titled("номер документа", "number of the document"),
-        line("snils", "СНИЛС", "СНИЛС", "person foreign_person rep").holds(Checked(typed::snils)),
-        line("inn", "ИНН", "ИНН", "person sole_trader legal_entity").holds(Checked(typed::inn_of_person)),
-        line("ogrnip", "ОГРНИП", "ОГРНИП", "sole_trader").holds(Checked(typed::ogrnip)).source(""),
-        line("ogrn", "ОГРН", "ОГРН", "legal_entity").holds(Checked(typed::ogrn)),
-        line("kpp", "КПП", "КПП", "legal_entity").holds(Checked(typed::kpp)),
+        line("snils", "СНИЛС", "SNILS", "person foreign_person rep").holds(Checked(typed::snils)),
+        line("inn", "ИНН", "INN", "person sole_trader legal_entity").holds(Checked(typed::inn_of_person)),
+        line("ogrnip", "ОГРНИП", "OGRNIP", "sole_trader").holds(Checked(typed::ogrnip)).source(""),
+        line("ogrn", "ОГРН", "OGRN", "legal_entity").holds(Checked(typed::ogrn)),
+        line("kpp", "КПП", "KPP", "legal_entity").holds(Checked(typed::kpp)),
     ],
     &[
         line("organisation", "Название", "Name", "legal_entity foreign_entity_representative").source("")

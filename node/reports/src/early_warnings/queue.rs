@@ -208,7 +208,7 @@ impl Hall {
         first_ms.sort_unstable();
         let within = (first_ms[first_ms.len() / 2] - now_ms).max(0) / (5 * MINUTE_MS) * 5 + 5;
 
-        let (norm, sure) = (self.norm_minutes, bad.len());
+        let norm = self.norm_minutes;
         let title = if longest_ms > self.norm_ms() {
             WarningText::new(
                 format!("Очередь превысила норму в {norm} мин"),
@@ -245,11 +245,11 @@ impl Hall {
         let evidence = WarningText::new(
             format!(
                 "В очереди {people}, самое долгое ожидание — {longest} мин. За полчаса взято талонов: {came}, а {ru}. \
-                 Шансы превысить норму в ближайший час — {sure} из {RUNS}."
+                 Если ничего не изменить, в ближайший час ожидание, скорее всего, превысит норму."
             ),
             format!(
                 "{waiting} wait, the longest for {longest} min. {came} took tickets in half an hour; {en}. \
-                 The chance of passing the norm within an hour is {sure} in {RUNS}."
+                 If nothing changes, waits will most likely exceed the norm within an hour."
             ),
         );
         Some(EarlyWarning::new(WarningKind::Queue, "", title, evidence))

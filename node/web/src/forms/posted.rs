@@ -90,7 +90,7 @@ impl Posted {
 }
 
 fn iso_date(l: Language, name: &str, text: &str) -> PageResult<String> {
-    let date = okno_text::date(text).map(|date| date.to_string());
+    let date = okno_application::typed::short_date(text).map(|date| date.to_string());
     date.ok_or_else(|| wrong(l, name, l.t("Здесь ожидается дата: ДД.ММ.ГГГГ", "Enter a date: DD.MM.YYYY")))
 }
 

@@ -36,7 +36,7 @@ async fn find(signed: SignedIn, Form(form): Form<Fields>) -> PageResult<Html> {
     let l = signed.l;
     let expected = l.t(
         "Номер дела, телефон, СНИЛС, ИНН или паспорт заявителя",
-        "Case number, or the applicant's telephone, СНИЛС, ИНН or passport",
+        "Case number, or the applicant's telephone, SNILS, INN or passport",
     );
     let found = match form.q.trim() {
         "" => None,
@@ -128,7 +128,7 @@ fn frame(signed: &SignedIn, office: &v1::Office, content: Html) -> Html {
     let l = signed.l;
     let title = l.t("Запись на приём", "Appointments");
     let content = html! {
-        p { a href="/calls" { "← " (l.t("К следующему звонку", "To the next call")) } }
+        p { a href="/calls" { "← " (l.t("К следующему звонку", "Next call")) } }
         h1 { (title) " · " (office.name) }
         p { (office.address) }
         (content)
@@ -152,7 +152,7 @@ async fn choose(
     let services = names::service_list(&signed.visit).await?;
     let content = html! {
         form.panel method="get" action=(path) role="search" {
-            (field(Field { name: "q", label: l.t("Какая услуга нужна", "Which service"), value: &query.q, kind: "search", required: true, focus: true, ..Field::default() }))
+            (field(Field { name: "q", label: l.t("Какая услуга нужна", "Service needed"), value: &query.q, kind: "search", required: true, focus: true, ..Field::default() }))
             button { (l.t("Найти услугу", "Find the service")) }
             @if !query.q.trim().is_empty() {
                 @let found = search(&services, &office.code, &query.q);

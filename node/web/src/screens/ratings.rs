@@ -102,7 +102,7 @@ fn refuse_staff(visit: &Visit) -> PageResult<()> {
     }
     let message = visit.l.t(
         "С рабочего места оценку поставить нельзя: заявитель делает это сам, на терминале или со своего телефона.",
-        "Marks are not given from a workplace: the applicant does it, at the kiosk or from their own telephone.",
+        "Ratings cannot be left from a staff computer: the applicant leaves one at the kiosk or from their own telephone.",
     );
     Err(PageError::new(visit.l, message))
 }

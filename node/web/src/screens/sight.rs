@@ -127,7 +127,7 @@ impl SightForm {
 async fn show(headers: HeaderMap, Query(query): Query<SightForm>) -> Html {
     let l = if query.lang == "en" { Language::English } else { Language::Russian };
     let chosen = Sight::of(&headers).unwrap_or(Sight::SUGGESTED);
-    let title = l.t("Версия для слабовидящих", "Version for poor sight");
+    let title = l.t("Версия для слабовидящих", "Low vision settings");
     let content = html! {
         h1 { (title) }
         p.lead { (l.t("Выберите, как вам удобнее читать. Настройки сохранятся в этом браузере.", "Choose how you prefer to read. This browser will remember it.")) }

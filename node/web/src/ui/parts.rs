@@ -38,6 +38,18 @@ pub struct Field<'a> {
     pub list: &'a str,
 }
 
+/// Returns an example of the format that a person's field expects. Its name is the same on every page.
+fn example(name: &str) -> Option<&'static str> {
+    match name.strip_prefix("rep_").unwrap_or(name) {
+        "document" => Some("0000 000000"),
+        "birth_date" | "issued_on" | "poa_issued_on" | "poa_valid_until" => Some("31.12.2000"),
+        "issuer_code" => Some("000-000"),
+        "snils" => Some("000-000-000 00"),
+        "phone" => Some("+7 900 000-00-00"),
+        _ => None,
+    }
+}
+
 pub fn field(field: Field<'_>) -> Html {
     let id = if field.id.is_empty() { field.name } else { field.id };
     let hint = format!("{id}-hint");
@@ -46,7 +58,7 @@ pub fn field(field: Field<'_>) -> Html {
     html! {
         div.field {
             label for=(id) { (field.label) }
-            input id=(id) name=(field.name) type=(kind) value=(field.value) autocomplete=(fill)
+            input id=(id) name=(field.name) type=(kind) value=(field.value) autocomplete=(fill) placeholder=[example(field.name)]
                 required[field.required] autofocus[field.focus] inputmode=[field.digits.then_some("numeric")]
                 aria-describedby=[(!field.hint.is_empty()).then_some(&hint)] spellcheck="false"
                 aria-invalid=[(!field.error.is_empty()).then_some("true")] class=[field.filled.then_some("filled")]

@@ -51,9 +51,9 @@ pub fn now(offset_minutes: i32) -> DateTime {
     Offset::from_seconds(offset_minutes * 60).unwrap_or(Offset::UTC).to_datetime(now)
 }
 
-/// Parses a date of this century as people type it: `1.2.2026`, `01/02/2026`, `2026-02-01` or `01022026`.
+/// Parses a date of this century as people type it: `1.2.2026`, `1.2.26`, `01/02/2026`, `2026-02-01` or `01022026`.
 pub fn parse_date(text: &str) -> Option<Date> {
-    okno_text::date(text).filter(|date| date.year() >= 2_000)
+    okno_application::typed::short_date(text).filter(|date| date.year() >= 2_000)
 }
 
 /// Returns the current local date at an office.
@@ -87,17 +87,26 @@ pub fn long_day(date: Date, l: Language) -> String {
     format!("{}, {} {}", DAYS[weekday], date.day(), MONTHS[month])
 }
 
-/// Renders the time elapsed since `since`, which the script keeps counting up.
-pub fn running(since: Option<&prost_types::Timestamp>) -> Html {
-    running_within(since, u32::MAX, "")
+/// Renders the time elapsed since `since`, which the script keeps counting up. It names its unit, because `27:36`
+/// reads as a time of day.
+pub fn running(l: Language, since: Option<&prost_types::Timestamp>) -> Html {
+    running_within(l, since, u32::MAX, "")
 }
 
 /// Renders a running timer like [`running`], which is flagged with `late_label` once it exceeds `minutes`.
-pub fn running_within(since: Option<&prost_types::Timestamp>, minutes: u32, late_label: &str) -> Html {
+pub fn running_within(
+    l: Language,
+    since: Option<&prost_types::Timestamp>,
+    minutes: u32,
+    late_label: &str,
+) -> Html {
     let Some(since) = millis(since) else { return html! {} };
     let seconds = (now_ms() - since).max(0) / 1_000;
     let norm = i64::from(minutes) * 60;
-    let text = format!("{}:{:02}", seconds / 60, seconds % 60);
+    let text = match seconds / 60 {
+        0 => format!("{seconds}\u{a0}{}", l.t("с", "s")),
+        whole => format!("{whole}\u{a0}{}", l.t("мин", "min")),
+    };
     html! {
         time.late[seconds > norm] data-running=(seconds) data-norm=[(!late_label.is_empty()).then_some(norm)]
             data-late=[(!late_label.is_empty()).then_some(late_label)] { (text) }
@@ -117,10 +126,12 @@ mod tests {
         assert_eq!(clock(None, 0), "");
         assert_eq!((day("2026-12-22"), day("")), ("22.12.2026".to_owned(), String::new()));
         let date = jiff::civil::date(2026, 12, 22);
-        for text in ["22.12.2026", " 22/12/2026", "22\u{a0}12\u{a0}2026", "2026-12-22", "22122026"] {
+        for text in
+            ["22.12.2026", " 22/12/2026", "22\u{a0}12\u{a0}2026", "2026-12-22", "22122026", "22.12.26"]
+        {
             assert_eq!(parse_date(text), Some(date), "{text:?}");
         }
-        assert_eq!((parse_date(""), parse_date("22.12.26"), parse_date("31.02.2026")), (None, None, None));
+        assert_eq!((parse_date(""), parse_date("22.12.99"), parse_date("31.02.2026")), (None, None, None));
         assert_eq!(long_day(date, Language::Russian), "вторник, 22 декабря");
         assert_eq!(long_day(date, Language::English), "Tuesday, 22 December");
     }

@@ -222,3 +222,43 @@ async fn a_portal_account_closes_only_on_the_answer_of_esia() {
     assert_eq!((case.state(), case.interagency_requests.len()), (v1::CaseState::Issued, 1));
     assert!(case.reference.contains("Доступ восстановлен"), "{}", case.reference);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_page_has_one_main_button_in_view_and_errors_link_to_their_fields() {
+    let cluster = centre(1).await;
+    queue::wait_level(&cluster).await;
+    let clerk = officer(&cluster, 1, 1).await;
+    let leads_with = async |label: &str| {
+        let script = "scrollTo(0, 0);
+            const main = [...document.querySelectorAll('button, .button')].filter((one) =>
+                one.offsetParent && getComputedStyle(one).color === 'rgb(255, 255, 255)' && !one.closest('header, details:not([open])'));
+            return main.length === 1 && main[0].textContent.includes(arguments[0]) && main[0].getBoundingClientRect().bottom <= innerHeight";
+        clerk.until(&format!("only the main button {label}"), script, vec![label.into()]).await;
+    };
+    clerk.go(&format!("{}/desk", home(&cluster, 1))).await;
+    leads_with("Открыть окно").await;
+    clerk.press("Открыть окно").await;
+    leads_with("Вызвать следующего").await;
+
+    begin(&cluster, &clerk, "Государственная регистрация прав", people::SERVICE).await;
+    fill_all(&clerk, &[("document", "0000 000017"), ("last_name", "Образцова"), ("first_name", "Анна")])
+        .await;
+    fill_all(&clerk, &[("birth_date", "31.02.1990"), ("phone", "нет такого")]).await;
+    clerk.keys(key::CTRL_ENTER).await;
+    clerk.see("#trouble a", "Дата рождения").await;
+    shot(&clerk, "errors").await;
+    clerk.is_accessible().await;
+    clerk.click("#trouble [data-field=phone] a").await;
+    clerk
+        .until("the focus in the telephone", "return document.activeElement.name === 'phone'", Vec::new())
+        .await;
+    fill_all(&clerk, &[("birth_date", "02.01.1990"), ("phone", "9000000001")]).await;
+    clerk.keys(key::CTRL_ENTER).await;
+    super::reception::fill_application(&clerk).await;
+    clerk.press("Дальше: проверка").await;
+    leads_with("Принять документы").await;
+    shot(&clerk, "review").await;
+    clerk.click("#accept button").await;
+    leads_with("Напечатать расписку").await;
+    shot(&clerk, "receipt").await;
+}

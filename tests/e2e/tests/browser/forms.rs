@@ -90,6 +90,7 @@ async fn a_region_changes_a_form_and_officers_print() {
     screenshot(&clerk, "receipt").await;
     let first = printed(&clerk, clerk.keys(key::F9)).await;
     assert!(first.contains("Расписка о приёме документов") && !first.contains("Ещё услуга"), "{first}");
+    clerk.press("Другие действия").await;
     assert!(printed(&clerk, clerk.press("Напечатать заявление")).await.contains("Прошу предоставить услугу"));
     clerk.click("#back").await;
     clerk.see("#case-number", "").await;

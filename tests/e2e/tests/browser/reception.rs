@@ -142,7 +142,7 @@ async fn a_flat_is_sold_and_the_parties_come_back_after_paying() {
     clerk.choose("doc.title.form", "both").await;
     clerk.press("Дальше: проверка").await;
     clerk.see("#answers td", "<b>Примерный банк</b>").await;
-    clerk.see("#payment .note", "Оплата не подтверждена").await;
+    clerk.see(".verdict .note", "Не оплачено").await;
     clerk.is_accessible().await;
 
     // They take the slip and go to pay, which frees the window.

@@ -9,6 +9,7 @@ mod download;
 mod editor;
 mod grants;
 mod guides;
+mod hall;
 mod import;
 mod inbox;
 mod manual;

@@ -16,14 +16,14 @@ pub(super) async fn panel(admin: &SignedIn, person: &v1::OfficePerson) -> Html {
         Ok(found) => found,
         Err(error) => return error.unloaded(l.t("сведения о подписи", "the signatory")),
     };
-    let hint = l.t("От имени сотрудника принимаются только подписи, в сертификате которых этот СНИЛС. Пусто — подписывать нельзя.", "Only signatures whose certificate has this СНИЛС count as this person's. Empty: they cannot sign.");
+    let hint = l.t("От имени сотрудника принимаются только подписи, в сертификате которых этот СНИЛС. Пусто — подписывать нельзя.", "Only signatures whose certificate has this SNILS count as this person's. Empty: they cannot sign.");
     html! {
         form #signatory.panel method="post" action="/admin/people/signatory" {
             h2 { (l.t("Электронная подпись", "Electronic signature")) }
             (request())
             input type="hidden" name="id" value=(person.person_id);
             (field(Field { name: "snils", label: "СНИЛС", value: &known.snils, hint, digits: true, ..Field::default() }))
-            button { (l.t("Сохранить СНИЛС", "Save the СНИЛС")) }
+            button { (l.t("Сохранить СНИЛС", "Save the SNILS")) }
         }
     }
 }

@@ -57,7 +57,7 @@ pub(super) async fn search(signed: SignedIn, form: Posted) -> PageResult<Html> {
     let (l, offset) = (signed.l, enter(&signed).await?);
     let found = result_or_refusal(l, found(&signed, &form, offset).await)?;
     let actions = ACTIONS.iter().map(|(value, russian, english)| (*value, l.t(russian, english)));
-    let person_hint = l.t("Фамилия, СНИЛС, паспорт или телефон", "A name, СНИЛС, passport or telephone");
+    let person_hint = l.t("Фамилия, СНИЛС, паспорт или телефон", "A name, SNILS, passport or telephone");
     let content = html! {
         form.days.unprinted #inquiry method="post" action="/audit" {
             (input(&form, "case", l.t("Номер дела", "Case number"), ""))

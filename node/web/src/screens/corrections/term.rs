@@ -82,13 +82,7 @@ impl Extension {
         if days.is_empty() {
             let day = time::parse_date(until).map(|day| Length::Until(day.to_string()));
             return day.ok_or_else(|| {
-                wrong(
-                    "until",
-                    l.t(
-                        "Нужна дата с полным годом, например 21.11.2027",
-                        "Enter a date with its full year, such as 21.11.2027",
-                    ),
-                )
+                wrong("until", l.t("Нужна дата, например 21.11.2027", "Enter a date, such as 21.11.2027"))
             });
         }
         let days: u16 = days

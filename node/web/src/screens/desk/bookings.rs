@@ -7,11 +7,14 @@ use crate::{
 };
 use futures::future::try_join_all;
 use jiff::{ToSpan, civil::Date};
+use okno_application::typed::Phone;
 use okno_client::v1::{BookingHindrance, BookingState, VisitPurpose};
 use std::collections::BTreeMap;
 
 /// The number of days ahead that are offered for booking.
 const DAYS: i32 = 14;
+/// The maximum length of a booking's reference, in characters.
+const REFERENCE_MAX: usize = 64;
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
@@ -29,7 +32,7 @@ fn state(l: Language, state: BookingState) -> &'static str {
     match state {
         BookingState::Booked | BookingState::Unspecified => l.t("Ждём", "Expected"),
         BookingState::Cancelled => l.t("Отменена", "Cancelled"),
-        BookingState::Came => l.t("Пришёл", "Came"),
+        BookingState::Came => l.t("Пришёл", "Arrived"),
         BookingState::Lapsed => l.t("Опаздывает", "Late"),
     }
 }
@@ -45,6 +48,46 @@ fn hindered(l: Language, hindrance: BookingHindrance) -> &'static str {
     }
 }
 
+/// Renders the note on «Сегодня» that leads to the first day with visits that cannot take place.
+pub async fn hindered_note(signed: &SignedIn, office: &str) -> Html {
+    let l = signed.l;
+    let request = v1::ListBookingsRequest { office: office.to_owned(), hindered: true, ..Default::default() };
+    let (found, unloaded) = optional(signed.call(request).await, l.t("запись на приём", "the appointments"));
+    html! {
+        (unloaded)
+        @if let Some(first) = found.bookings.first().and_then(|first| first.booking.as_ref()) {
+            p #to-warn.note { a href=(url_with("/desk/bookings", &[("day", &first.day)])) {
+                (l.t("Приёмы, которые не состоятся: ", "Appointments that cannot take place: ")) (found.bookings.len())
+                @if !found.next_page_token.is_empty() { "+" }
+                (l.t(". Предупредите посетителей", ". Let the visitors know"))
+            } }
+        }
+    }
+}
+
+/// Returns a part of a booking's reference as a telephone number that can be dialled.
+fn phone_of(part: &str) -> Option<Phone> {
+    Phone::parse(part).filter(|phone| phone.international().is_some())
+}
+
+/// Returns the parts of a reference as the privacy search splits it.
+fn parts(reference: &str) -> impl Iterator<Item = &str> {
+    reference.split([',', ';']).map(str::trim).filter(|part| !part.is_empty())
+}
+
+/// Renders whom to warn about a booking. Its reference may also be a case number or a portal's own text.
+fn contact(l: Language, reference: &str) -> Html {
+    html! {
+        @for part in parts(reference) { div {
+            @match phone_of(part) {
+                Some(phone) => { a.phone href={ "tel:" (phone.international().unwrap_or_default()) } { (phone.written()) } }
+                None => { (part) }
+            }
+        } }
+        @if parts(reference).all(|part| phone_of(part).is_none()) { div { small { (l.t("телефон не записан", "no telephone on record")) } } }
+    }
+}
+
 /// Renders, by day, the number of booked visits that cannot take place, so that staff can warn the visitors.
 fn to_warn(l: Language, hindered: &[v1::Booking]) -> Html {
     let mut days: BTreeMap<&str, usize> = BTreeMap::new();
@@ -53,8 +96,8 @@ fn to_warn(l: Language, hindered: &[v1::Booking]) -> Html {
     }
     html! {
         @if !days.is_empty() {
-            section #to-warn.panel {
-                p { (l.t("Эти приёмы не состоятся, как записано. Предупредите посетителей; кто всё же придёт, получит талон.", "These visits cannot take place as booked. Warn the visitors; whoever comes all the same gets a ticket.")) }
+            div #to-warn.note {
+                p { (l.t("Эти приёмы не состоятся, как записано. Предупредите посетителей; кто всё же придёт, получит талон.", "These visits cannot take place as booked. Let the visitors know; anyone who still comes gets a ticket.")) }
                 p { @for (day, count) in days {
                     a href=(url_with("/desk/bookings", &[("day", day)])) { (time::day(day)) ": " (count) } " "
                 } }
@@ -71,7 +114,7 @@ pub async fn show(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageRe
     let today = time::today(offset);
     let day = if query.day.trim().is_empty() { Some(today) } else { time::parse_date(&query.day) };
     let day =
-        day.ok_or_else(|| PageError::new(l, l.t("Нужна дата: ДД.ММ.ГГГГ", "This needs a date: DD.MM.YYYY")))?;
+        day.ok_or_else(|| PageError::new(l, l.t("Нужна дата: ДД.ММ.ГГГГ", "Enter a date: DD.MM.YYYY")))?;
     let of = || (office.code.clone(), day.to_string());
     let mut all = every!(signed.call, ListBookingsRequest { office: of().0, day: of().1 }, bookings);
     all.sort_by_key(|booking| time::millis(booking.slot.as_ref()));
@@ -92,7 +135,7 @@ pub async fn show(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageRe
                 (field(Field { name: "day", label: l.t("Дата", "Date"), value: &time::day(&day.to_string()), ..Field::default() }))
                 button.second { (l.t("Показать", "Show")) }
             }
-            a.button href="/desk/book" { (l.t("Записать посетителя", "Book for a visitor")) }
+            a.button href="/desk/book" { (l.t("Записать посетителя", "Book an appointment")) }
         }
         @if all.is_empty() { (empty_message(l.t("На этот день никто не записан", "Nobody has booked for this day"))) }
         @else { (table(l, &all, &services, day == today, offset)) }
@@ -113,7 +156,10 @@ pub async fn open_case(signed: SignedIn, Query(query): Query<BookingQuery>) -> P
         all.into_iter().find(|one| one.booking.as_ref().is_some_and(|name| name.code == query.booked));
     let booking = booking.unwrap_or_default();
     let mut case = None;
-    if !booking.reference.is_empty() {
+    // The digits of a telephone number are not a case number.
+    if parts(&booking.reference).next().is_some()
+        && parts(&booking.reference).all(|part| phone_of(part).is_none())
+    {
         let filter =
             Some(v1::CaseFilter { by: Some(v1::case_filter::By::Number(booking.reference.clone())) });
         // A portal's reference may be any text, and an offline office knows only its open cases.
@@ -182,7 +228,7 @@ fn table(l: Language, all: &[v1::Booking], services: &names::Names, today: bool,
                     td { @if booking.service.is_empty() { (labels::purpose(l, booking.purpose())) } @else { (names::named(services, &booking.service)) } }
                     td { (grouped(booking)) }
                     td { (state(l, state_now)) @if let Some(ticket) = &booking.ticket { " · " (ticket.number) }
-                        @if booking.hindrance() != BookingHindrance::Unspecified { " · " strong { (hindered(l, booking.hindrance())) } }
+                        @if booking.hindrance() != BookingHindrance::Unspecified { " · " strong { (hindered(l, booking.hindrance())) } (contact(l, &booking.reference)) }
                     }
                     td.actions {
                         @if today && matches!(state_now, BookingState::Booked | BookingState::Lapsed) {
@@ -210,9 +256,38 @@ pub struct BookingForm {
     service: String,
     /// The start of the slot, in milliseconds since the Unix epoch.
     slot: i64,
+    /// The visitor's name and telephone, for a warning if the visit cannot take place.
+    name: String,
+    phone: String,
 }
 
 impl BookingForm {
+    /// Joins the name and the telephone into a reference, which a privacy request finds, exports and erases.
+    fn reference(&self, l: Language) -> PageResult<String> {
+        let wrong = |field: &str, text: &str| PageError::new(l, "").with_field(field, text);
+        let name = Vec::from_iter(parts(&self.name).flat_map(str::split_whitespace)).join(" ");
+        let phone = match self.phone.trim() {
+            "" => String::new(),
+            typed => phone_of(typed).map(|phone| phone.written()).ok_or_else(|| {
+                wrong(
+                    "phone",
+                    l.t(
+                        "Нужен номер с кодом, например +7 900 000-00-00",
+                        "Enter the full number, such as +7 900 000-00-00",
+                    ),
+                )
+            })?,
+        };
+        let reference = Vec::from_iter([name, phone].into_iter().filter(|part| !part.is_empty())).join(", ");
+        if reference.chars().count() > REFERENCE_MAX {
+            return Err(wrong(
+                "name",
+                l.t("Слишком длинно: оставьте фамилию и имя", "Too long: keep only the last and first name"),
+            ));
+        }
+        Ok(reference)
+    }
+
     /// Books the chosen slot.
     pub async fn book(
         self,
@@ -224,6 +299,7 @@ impl BookingForm {
             meta: forms::meta(&self.request, 0),
             office: office.to_owned(),
             purpose: purpose.into(),
+            reference: self.reference(signed.l)?,
             service: self.service,
             slot: Some(prost_types::Timestamp { seconds: self.slot / 1_000, nanos: 0 }),
             ..Default::default()
@@ -254,10 +330,10 @@ pub async fn cancel(signed: SignedIn, Form(form): Form<BookingForm>) -> PageResu
 /// `GET /desk/book`: lets the officer choose a service, and then a day and a time.
 pub async fn choose(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageResult<Html> {
     let l = signed.l;
-    let title = l.t("Записать посетителя", "Book for a visitor");
+    let title = l.t("Записать посетителя", "Book an appointment");
     if query.service.is_empty() && query.q.is_empty() {
         let content = html! {
-            form.panel.new method="get" action="/desk/book" { (services::field(l, "book-service", l.t("Какая услуга нужна", "Which service"), true)) }
+            form.panel.new method="get" action="/desk/book" { (services::field(l, "book-service", l.t("Какая услуга нужна", "Service needed"), true)) }
         };
         return Ok(frame(&signed, title, content));
     }
@@ -300,6 +376,12 @@ pub async fn slot_picker(
                 form.panel method="post" action=(path) {
                     (request())
                     input type="hidden" name="service" value=(code);
+                    // Enter presses a form's first button. A disabled one keeps it from booking the first time.
+                    button disabled hidden {}
+                    div.row.new {
+                        (field(Field { name: "name", label: l.t("Фамилия и имя", "Last and first name"), ..Field::default() }))
+                        (field(Field { name: "phone", label: l.t("Телефон", "Telephone"), kind: "tel", hint: l.t("Позвоним, если приём не состоится", "We call if the visit cannot take place"), ..Field::default() }))
+                    }
                     div.slots {
                         @for slot in slots {
                             button.small name="slot" value=(time::millis(Some(slot)).unwrap_or_default()) { (time::clock(Some(slot), office.utc_offset_minutes)) }

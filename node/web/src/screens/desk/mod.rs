@@ -61,15 +61,15 @@ fn frame(signed: &SignedIn, title: &str, content: Html) -> Html {
     let pages = [
         ("/desk", l.t("Очередь", "Queue")),
         ("/desk/bookings", l.t("Запись", "Appointments")),
-        ("/desk/new", l.t("Выдать талон", "Give a ticket")),
+        ("/desk/new", l.t("Выдать талон", "Issue a ticket")),
         ("/desk/missed", l.t("Неявки", "No-shows")),
     ];
     let path = signed.visit.path.split('?').next().unwrap_or_default();
     let content = html! {
+        h1 { (title) }
         nav.tabs aria-label=(l.t("Очередь", "Queue")) {
             @for (own, words) in pages { a href=(own) aria-current=[(own == path).then_some("page")] { (words) } }
         }
-        h1 { (title) }
         (content)
     };
     page::full(signed, title, content)
@@ -100,7 +100,7 @@ async fn show(signed: SignedIn, Query(query): Query<DeskQuery>) -> PageResult<Ht
     let content = html! {
         @if query.ended { (note(l, true, l.t("День закончен, талоны больше не выдаются.", "The day has ended; there are no more tickets."))) }
         @if query.booked > 0 {
-            p { a href="/desk/bookings" { (l.t("На остаток дня записаны, предупредите их: ", "Booked for the rest of the day, warn them: ")) (query.booked) } }
+            p { a href="/desk/bookings" { (l.t("На остаток дня записаны, предупредите их: ", "Visitors booked for the rest of the day, to be told: ")) (query.booked) } }
         }
         (reminder)
         div #tickets data-refresh=(refresh_url) { (lists(&signed.visit, &params).await?) }
@@ -124,7 +124,7 @@ async fn missed(signed: SignedIn) -> PageResult<Html> {
                 th scope="row" { (one.number) } td { (one.window) } td { (time::clock(one.finished_at.as_ref(), office.utc_offset_minutes)) }
                 td.actions { @if signed.has_level(crate::visit::LEDGERS_LEVEL) {
                     @let fields = html! { input type="hidden" name="ticket" value=(name(one)); input type="hidden" name="missed" value="true"; };
-                    (action_form("/desk/return", l.t("Вернуть на прежнее место", "Give its place back"), "", "small", fields))
+                    (action_form("/desk/return", l.t("Вернуть на прежнее место", "Restore its place"), "", "small", fields))
                 } }
             } } }
         }
@@ -137,7 +137,7 @@ fn end(l: Language) -> Html {
     html! {
         details.discard {
             summary { (l.t("Закончить день раньше", "End the day early")) }
-            p { (l.t("Талоны всех, кто ещё ждёт, закроются, а новых сегодня не будет. Вернуть это нельзя.", "The tickets of all who wait are closed, and there are no new ones today. This cannot be undone.")) }
+            p { (l.t("Талоны всех, кто ещё ждёт, закроются, а новых сегодня не будет. Вернуть это нельзя.", "All waiting tickets are closed, and no more are issued today. This cannot be undone.")) }
             p { a href="/desk/bookings" { (l.t("Кто записан на остаток дня", "Who has booked for the rest of the day")) } }
             (action_form("/desk/end", l.t("Закончить день для всего офиса", "End the day for the whole office"), "", "danger", html! {}))
         }
@@ -180,7 +180,7 @@ async fn lists(visit: &Visit, params: &ListParams) -> PageResult<Html> {
         }
         @if !put_off.is_empty() {
             section {
-                h2 { (l.t("Отложены", "Put off")) " " span.count { (put_off.len()) } }
+                h2 { (l.t("Отложены", "On hold")) " " span.count { (put_off.len()) } }
                 (table(l, &put_off, params, &services))
             }
         }
@@ -189,12 +189,12 @@ async fn lists(visit: &Visit, params: &ListParams) -> PageResult<Html> {
 
 fn table(l: Language, tickets: &[v1::Ticket], params: &ListParams, services: &names::Names) -> Html {
     if tickets.is_empty() {
-        return empty_message(l.t("Никого нет", "Nobody"));
+        return empty_message(l.t("Никого нет", "Nobody is waiting"));
     }
     html! {
         table.queue {
             (columns(l, &[
-                Column::Text("Талон", "Ticket"), Column::Text("Цель визита", "Purpose"), Column::Text("Ждёт", "Waits"),
+                Column::Text("Талон", "Ticket"), Column::Text("Цель визита", "Purpose"), Column::Text("Ждёт", "Waiting for"),
                 Column::Text("Заметка", "Note"), Column::Actions,
             ]))
             tbody { @for ticket in tickets { (row(l, ticket, params, services)) } }
@@ -216,7 +216,7 @@ fn row(l: Language, ticket: &v1::Ticket, params: &ListParams, services: &names::
             td {
                 @match ticket.back_at {
                     Some(_) => { (l.t("вернётся в", "back at")) " " (time::clock(ticket.back_at.as_ref(), params.offset)) }
-                    None => (time::running_within(ticket.waits_from.as_ref(), params.norm, l.t("дольше нормы", "beyond the norm"))),
+                    None => (time::running_within(l, ticket.waits_from.as_ref(), params.norm, l.t("дольше нормы", "over target"))),
                 }
             }
             td { (ticket.note) }

@@ -22,7 +22,7 @@ pub fn field(l: Language, id: &str, label: &str, focus: bool) -> Html {
         button.unseen tabindex="-1" aria-hidden="true" { (l.t("Выбрать", "Choose")) }
         div.field {
             label for=(id) { (label) }
-            input id=(id) name="q" type="search" autocomplete="off" spellcheck="false" autofocus[focus] placeholder=(l.t("Например: паспорт", "Such as: passport"))
+            input id=(id) name="q" type="search" autocomplete="off" spellcheck="false" autofocus[focus] placeholder=(l.t("Например: паспорт", "For example: passport"))
                 data-find="/desk/services" data-into=(format!("#{list}"));
         }
         div.found id=(list) aria-live="polite" {}

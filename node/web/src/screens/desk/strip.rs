@@ -34,13 +34,13 @@ pub fn strip(signed: &SignedIn, office: &v1::Office, snapshot: &QueueSnapshot) -
                 (at_window(l, desk, &others, office.utc_offset_minutes))
             }
             None if signed.is(Role::Head) => {},
-            None => p { (l.t("Этот компьютер не стоит у окна.", "This computer stands at no window.")) " " a href="/device" { (l.t("Подключить", "Enrol")) } },
+            None => p { (l.t("Этот компьютер не стоит у окна.", "This computer is not assigned to a window.")) " " a href="/device" { (l.t("Подключить", "Assign it")) } },
         }
         p.waiting {
             (l.t("Ждут: ", "Waiting: ")) strong { (waiting.len()) }
             @if let Some(ours) = ours.filter(|ours| *ours < waiting.len()) { (l.t(", к вам: ", ", for you: ")) strong { (ours) } }
         }
-        p.elsewhere { (l.t("Вы работаете в другой вкладке. Щёлкните здесь, чтобы продолжить в этой.", "You work in another tab. Click here to go on in this one.")) }
+        p.elsewhere { (l.t("Вы работаете в другой вкладке. Щёлкните здесь, чтобы продолжить в этой.", "You are working in another tab. Click here to continue in this one.")) }
     }
 }
 
@@ -59,7 +59,7 @@ fn more(label: &str, content: Html) -> Html {
 }
 
 fn at_window(l: Language, desk: &v1::Desk, others: &[&str], offset: i32) -> Html {
-    let open = |words| action_form("/desk/open", words, "F8", "", html! {});
+    let open = |words| action_form("/desk/open", words, "F8", "idle", html! {});
     if let Some(ticket) = &desk.ticket {
         return if ticket.state() == TicketState::Called {
             called(l, ticket, others)
@@ -81,13 +81,13 @@ fn at_window(l: Language, desk: &v1::Desk, others: &[&str], offset: i32) -> Html
             (open(l.t("Закончить перерыв", "End the break")))
         },
         DeskState::Open => html! {
-            p.now { (l.t("Свободно", "Free")) }
-            (action_form("/desk/call-next", l.t("Вызвать следующего", "Call next"), "F2", "", html! {}))
+            p.now { (l.t("Свободно", "Available")) }
+            (action_form("/desk/call-next", l.t("Вызвать следующего", "Call next"), "F2", "idle", html! {}))
             (more(l.t("Ещё", "More"), html! {
-                (action_form("/desk/call-number", l.t("Вызвать", "Call"), "", "small", field(Field {
+                (action_form("/desk/call-number", l.t("Вызвать по номеру", "Call this number"), "", "small", field(Field {
                     name: "number", id: "strip-number", label: l.t("Номер талона", "Ticket"), ..Field::default()
                 })))
-                (action_form("/desk/break", l.t("Начать", "Begin"), "", "small", choice("minutes", l.t("Перерыв, минут", "Break, minutes"), "15", MINUTES)))
+                (action_form("/desk/break", l.t("Начать перерыв", "Start the break"), "", "small", choice("minutes", l.t("Перерыв, минут", "Break, minutes"), "15", MINUTES)))
                 (action_form("/desk/close", l.t("Закрыть окно", "Close the window"), "", "small", html! {}))
             }))
         },
@@ -111,18 +111,18 @@ fn visitor(l: Language, ticket: &v1::Ticket, state: &str, running: Html) -> Html
 
 fn called(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Html {
     let since =
-        time::running_within(ticket.called_at.as_ref(), ARRIVAL_NORM, l.t("не идёт", "does not come"));
+        time::running_within(l, ticket.called_at.as_ref(), ARRIVAL_NORM, l.t("не идёт", "not here yet"));
     let running = html! {
         (l.t("вызван", "called")) @if ticket.calls > 1 { " " (ticket.calls) (l.t(" раза", " times")) } " " (since)
     };
     html! {
         (visitor(l, ticket, "called", running))
-        (action_form("/desk/begin", l.t("Начать приём", "Begin"), "F8", "", ticket_field(ticket)))
+        (action_form("/desk/begin", l.t("Начать приём", "Start serving"), "F8", "", ticket_field(ticket)))
         (action_form("/desk/call-again", l.t("Вызвать ещё раз", "Call again"), "F4", "small", ticket_field(ticket)))
         (action_form("/desk/no-show", l.t("Отметить неявку", "Record a no-show"), "F6", "small", ticket_field(ticket)))
         (more(l.t("Ещё", "More"), html! {
-            (action_form("/desk/put-off", l.t("Отложить", "Put off"), "", "small", html! { (ticket_field(ticket)) (choice("minutes", l.t("На сколько минут", "For minutes"), "10", MINUTES)) }))
-            (action_form("/desk/return", l.t("Вернуть в очередь", "Back to the queue"), "", "small", ticket_field(ticket)))
+            (action_form("/desk/put-off", l.t("Отложить", "Put on hold"), "", "small", html! { (ticket_field(ticket)) (choice("minutes", l.t("На сколько минут", "Minutes"), "10", MINUTES)) }))
+            (action_form("/desk/return", l.t("Вернуть в очередь", "Return to the queue"), "", "small", ticket_field(ticket)))
             (redirect_forms(l, ticket, others))
         }))
     }
@@ -130,12 +130,12 @@ fn called(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Html {
 
 fn in_service(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Html {
     let since =
-        time::running_within(ticket.begun_at.as_ref(), SERVICE_NORM, l.t("дольше нормы", "beyond the norm"));
+        time::running_within(l, ticket.begun_at.as_ref(), SERVICE_NORM, l.t("дольше нормы", "over target"));
     let (place, russian, english) = work_page(ticket);
     html! {
-        (visitor(l, ticket, "in-service", html! { (l.t("на приёме", "in service")) " " (since) }))
+        (visitor(l, ticket, "in-service", html! { (l.t("на приёме", "being served")) " " (since) }))
         a.button.second href=(place) data-key="F8" { (l.t(russian, english)) " " kbd { "F8" } }
-        (action_form("/desk/finish", l.t("Завершить", "Finish"), "F10", "small", ticket_field(ticket)))
+        (action_form("/desk/finish", l.t("Завершить", "Finish the visit"), "F10", "small", ticket_field(ticket)))
         (more(l.t("Перенаправить", "Redirect"), redirect_forms(l, ticket, others)))
     }
 }
@@ -145,7 +145,7 @@ fn redirect_forms(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Html {
     let windows = others.iter().map(|window| (*window, *window));
     html! {
         @if !others.is_empty() {
-            (action_form("/desk/redirect", l.t("Перенаправить", "Redirect"), "", "small", html! { (ticket_field(ticket)) (choice("window", l.t("В окно", "To window"), "", windows)) }))
+            (action_form("/desk/redirect", l.t("Перенаправить", "Send to this window"), "", "small", html! { (ticket_field(ticket)) (choice("window", l.t("В окно", "To window"), "", windows)) }))
         }
         form.service method="post" action="/desk/redirect" {
             (crate::ui::parts::request()) (ticket_field(ticket))

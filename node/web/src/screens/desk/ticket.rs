@@ -72,7 +72,7 @@ async fn facts(signed: &SignedIn, ticket: &v1::Ticket, offset: i32) -> PageResul
             @if !ticket.service.is_empty() { dt { (l.t("Услуга", "Service")) } dd { (names::named(&services, &ticket.service)) } }
             @if !ticket.category.is_empty() { dt { (l.t("Льгота", "Priority")) } dd { (category(l, &ticket.category)) } }
             dt { (l.t("Талон взят в", "Taken at")) } dd { (time::clock(ticket.taken_at.as_ref(), offset)) }
-            @if ticket.put_offs > 0 { dt { (l.t("Откладывали", "Put off")) } dd { (times(ticket.put_offs)) } }
+            @if ticket.put_offs > 0 { dt { (l.t("Откладывали", "Put on hold")) } dd { (times(ticket.put_offs)) } }
             @if !ticket.note.is_empty() { dt { (l.t("Заметка", "Note")) } dd { (ticket.note) } }
         }
     })
@@ -91,12 +91,12 @@ async fn changes(signed: &SignedIn, ticket: &v1::Ticket) -> PageResult<Html> {
                 (of(ticket))
                 (field(Field {
                     name: "note", label: l.t("Заметка для коллег", "Note for colleagues"), value: &ticket.note,
-                    hint: l.t("Например: с коляской. Без имён", "Such as: with a pram. No names"), ..Field::default()
+                    hint: l.t("Например: с коляской. Без имён", "For example: with a pram. No names"), ..Field::default()
                 }))
             }))
             (action_form("/desk/bind", l.t("Сохранить", "Save"), "", "small", html! {
                 (of(ticket))
-                label for="bound" { (l.t("Кто вызовет", "Who calls")) }
+                label for="bound" { (l.t("Кто вызовет", "Who may call it")) }
                 select.field #bound name="window" {
                     option value="" { (l.t("Любое окно", "Any window")) }
                     @for desk in open {
@@ -157,7 +157,7 @@ pub async fn new(signed: SignedIn) -> PageResult<Html> {
             @if !signed.window().is_empty() {
                 label.one { input type="checkbox" name="call" value="1"; (l.t("Сразу вызвать к себе", "Call to my window at once")) }
             }
-            (services::field(l, "new-service", l.t("Какая услуга нужна", "Which service"), true))
+            (services::field(l, "new-service", l.t("Какая услуга нужна", "Service needed"), true))
             fieldset {
                 legend { (l.t("Или другая цель", "Or another purpose")) }
                 div.buttons {
@@ -225,8 +225,8 @@ pub async fn unfinished(signed: SignedIn, Query(query): Query<TicketQuery>) -> P
         section.panel {
             p { (l.t("Документы этого посетителя начали принимать, но не приняли. Расписки ещё нет.", "The documents of this visitor are not taken in yet. There is no receipt.")) }
             div.onward {
-                a.button href="/reception" autofocus { (l.t("Вернуться к приёму", "Go on with the reception")) }
-                (action_form("/desk/finish", l.t("Всё равно завершить", "Finish all the same"), "", "second", html! {
+                a.button href="/reception" autofocus { (l.t("Вернуться к приёму", "Return to the reception")) }
+                (action_form("/desk/finish", l.t("Всё равно завершить", "Finish anyway"), "", "second", html! {
                     input type="hidden" name="ticket" value=(query.of);
                     input type="hidden" name="sure" value="1";
                 }))

@@ -3,7 +3,10 @@
 use super::{StatsQuery, frame, office};
 use crate::{
     prelude::*,
-    screens::names::{Names, named, people},
+    screens::{
+        desk,
+        names::{Names, named, people},
+    },
 };
 use okno_client::v1::{DeskState, TicketState};
 
@@ -82,13 +85,13 @@ impl Now<'_> {
         html! {
             (self.cards(late.len()))
             section {
-                h2 { (l.t("Ждут дольше нормы", "Waiting beyond the norm")) " (" (self.norm) " " (l.t("мин", "min")) ") " span.count { (late.len()) } }
-                @if late.is_empty() { (empty_message(l.t("Никто не ждёт дольше нормы", "Nobody waits beyond the norm"))) }
+                h2 { (l.t("Ждут дольше нормы", "Waiting longer than the target")) " (" (self.norm) " " (l.t("мин", "min")) ") " span.count { (late.len()) } }
+                @if late.is_empty() { (empty_message(l.t("Никто не ждёт дольше нормы", "Nobody has waited longer than the target"))) }
                 @else { (self.late(&late)) }
             }
             section { h2 { (l.t("Окна", "Windows")) } (self.windows()) }
             section { h2 { (l.t("Специалисты сегодня", "Officers today")) } (self.officers()) }
-            p { small { (l.t("Обновлено в ", "As of ")) (now) (l.t(", дальше обновляется само", ", refreshed by itself")) } }
+            p { small { (l.t("Обновлено в ", "As of ")) (now) (l.t(", дальше обновляется само", ", updates automatically")) } }
         }
     }
 
@@ -103,14 +106,14 @@ impl Now<'_> {
         html! {
             dl.cards {
                 div { dt { (l.t("Ждут, человек", "People waiting")) } dd #waiting { (self.waiting.len()) }
-                    dd.more.bad[late > 0] { (l.t("дольше нормы: ", "beyond the norm: ")) (late) } }
+                    dd.more.bad[late > 0] { (l.t("дольше нормы: ", "over target: ")) (late) } }
                 div { dt { (l.t("Самое долгое ожидание", "Longest wait")) }
                     @match self.waiting.first() {
-                        Some(ticket) => { dd { (time::running(ticket.waits_from.as_ref())) } dd.more { (l.t("талон ", "ticket ")) (okno_client::tickets::printed(ticket)) } }
+                        Some(ticket) => { dd { (time::running(l, ticket.waits_from.as_ref())) } dd.more { (l.t("талон ", "ticket ")) (okno_client::tickets::printed(ticket)) } }
                         None => dd { "—" },
                     } }
                 div { dt { (l.t("У окон, человек", "People at windows")) } dd { (visitors) } }
-                div { dt { (l.t("Открыто окон", "Windows at work")) } dd { (open) " " small { (l.t("из ", "of ")) (self.desks.len()) } }
+                div { dt { (l.t("Открыто окон", "Windows open")) } dd { (open) " " small { (l.t("из ", "of ")) (self.desks.len()) } }
                     dd.more { (l.t("перерыв: ", "on a break: ")) (count(|desk| desk.state() == DeskState::Break)) }
                     @if lost > 0 { dd.more.bad { (l.t("без компьютера: ", "without a computer: ")) (lost) } } }
                 div { dt { (l.t("Обслужено сегодня", "Served today")) } dd { (all.served) }
@@ -125,11 +128,11 @@ impl Now<'_> {
             table {
                 (columns(l, &[
                     Column::Text("Талон", "Ticket"), Column::Text("Цель визита", "Purpose"), Column::Text("Взят в", "Taken at"),
-                    Column::Text("Ждёт, мин:с", "Waits, min:s"),
+                    Column::Text("Ждёт", "Waiting for"),
                 ]))
                 tbody { @for ticket in late {
                     tr { th scope="row" { (okno_client::tickets::printed(ticket)) } td { (labels::purpose(l, ticket.purpose())) }
-                        td { (self.clock(ticket.taken_at.as_ref())) } td { (time::running(ticket.waits_from.as_ref())) } }
+                        td { (self.clock(ticket.taken_at.as_ref())) } td { (time::running(l, ticket.waits_from.as_ref())) } }
                 } }
             }
         }
@@ -144,16 +147,37 @@ impl Now<'_> {
             table {
                 (columns(l, &[
                     Column::Text("Окно", "Window"), Column::Text("Состояние", "State"), Column::Text("Специалист", "Officer"),
-                    Column::Text("Посетитель", "Visitor"),
+                    Column::Text("Посетитель", "Visitor"), Column::Actions,
                 ]))
                 tbody { @for desk in &self.desks {
-                    tr {
+                    tr id={ "window-" (desk.window) } {
                         th scope="row" { (desk.window) }
                         td { (self.state(desk)) }
                         td { @if desk.state() != DeskState::Closed { (named(&self.people, &desk.officer)) } }
                         td { @if let Some(ticket) = &desk.ticket { (visitor(l, ticket)) } }
+                        td.actions { @if desk.state() != DeskState::Closed { (self.closing(desk)) } }
                     }
                 } }
+            }
+        }
+    }
+
+    /// Renders the control that closes a window whose officer is gone.
+    fn closing(&self, place: &v1::Desk) -> Html {
+        let l = self.l;
+        let fields = html! {
+            input type="hidden" name="office" value=(self.office.code);
+            input type="hidden" name="window" value=(place.window);
+            @if let Some(ticket) = &place.ticket {
+                input type="hidden" name="ticket" value=(desk::name(ticket));
+                p { (l.t("Талон ", "Ticket ")) (okno_client::tickets::printed(ticket)) (l.t(" вернётся в начало очереди.", " goes back to the front of the queue.")) }
+            }
+        };
+        let confirm = format!("{} {}", l.t("Да, закрыть окно", "Yes, close window"), place.window);
+        html! {
+            details {
+                summary { (l.t("Закрыть", "Close")) span.unseen { (l.t(" окно ", " window ")) (place.window) } }
+                (action_form("/desk/vacate", &confirm, "", "small", fields))
             }
         }
     }
@@ -170,7 +194,7 @@ impl Now<'_> {
         };
         html! {
             (label) (self.clock(desk.break_until.as_ref().filter(|_| desk.state() == DeskState::Break)))
-            @if desk.unattended { " " span.tag.bad { (l.t("компьютер не отвечает", "computer lost")) } }
+            @if desk.unattended && desk.state() != DeskState::Closed { " " span.tag.bad { (l.t("компьютер не отвечает", "computer not responding")) } }
         }
     }
 
@@ -205,5 +229,5 @@ impl Now<'_> {
 
 fn visitor(l: Language, ticket: &v1::Ticket) -> Html {
     let since = if ticket.state() == TicketState::Called { &ticket.called_at } else { &ticket.begun_at };
-    html! { strong { (okno_client::tickets::printed(ticket)) } " " (labels::ticket(l, ticket.state()).to_lowercase()) " " (time::running(since.as_ref())) }
+    html! { strong { (okno_client::tickets::printed(ticket)) } " " (labels::ticket(l, ticket.state()).to_lowercase()) " " (time::running(l, since.as_ref())) }
 }

@@ -56,7 +56,7 @@ fn code(l: Language, number: &str, refusal: &str) -> Html {
 const fn offline_message(l: Language) -> &'static str {
     l.t(
         "Сейчас оценку принять нельзя. Её можно поставить позже, и из дома тоже.",
-        "Marks cannot be taken now. You can give yours later, also from home.",
+        "Ratings cannot be taken now. You can leave yours later, from home too.",
     )
 }
 

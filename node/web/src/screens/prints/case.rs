@@ -27,7 +27,7 @@ fn name(l: Language, form: &str) -> &str {
         "paper-copy" => l.t("Бумажный экземпляр", "Paper copy"),
         "fee" => l.t("Квитанция на оплату", "Payment slip for the fee"),
         "refund" => l.t("Заявление о возврате платы", "Application for a refund"),
-        "papers" => l.t("Акт передачи документов", "Act of a move of papers"),
+        "papers" => l.t("Акт передачи документов", "Handover record"),
         "payment" => l.t("Платёжный документ", "Payment document"),
         other => other,
     }
@@ -136,7 +136,7 @@ pub fn section(
             h2 { (l.t("Бланки", "Forms")) }
             @if !prints.is_empty() {
                 table {
-                    (columns(l, &[Column::Text("№", "№"), Column::Text("Бланк", "Form"), Column::Text("Составлен", "Made"), Column::Actions]))
+                    (columns(l, &[Column::Text("№", "№"), Column::Text("Бланк", "Form"), Column::Text("Составлен", "Created"), Column::Actions]))
                     tbody { @for one in prints { tr {
                         th scope="row" { (one.number) }
                         td {
@@ -166,7 +166,7 @@ pub fn section(
                         (choice("form", l.t("Бланк", "Form"), "", due(case).map(|form| (form, name(l, form)))))
                         (field(Field { name: "note", id: "print-note", label: l.t("Примечание или причина отказа", "A note, or the reason of a refusal"), ..Field::default() }))
                     }
-                    button { (l.t("Составить и напечатать", "Make and print")) }
+                    button { (l.t("Составить и напечатать", "Create and print")) }
                 }
             }
             @if !prints.is_empty() {

@@ -94,7 +94,7 @@ async fn show(signed: SignedIn, Path(id): Path<String>, Query(told): Query<CopyF
                 (request())
                 input type="hidden" name="back" value=(told.back);
                 fieldset {
-                    legend { (l.t("С какого документа", "Of which document")) }
+                    legend { (l.t("С какого документа", "Source document")) }
                     @for (n, (value, words)) in originals.iter().enumerate() {
                         label.one { input type="radio" name="original" value=(value) checked[n == 0] autofocus[n == 0]; (words) }
                     }
@@ -106,11 +106,11 @@ async fn show(signed: SignedIn, Path(id): Path<String>, Query(told): Query<CopyF
                     "Okno enters the details of a verified signature. If the copy lacks them, check the signature yourself, and enter them here or by hand.",
                 )) }
                 div.row {
-                    (field(Field { name: "signer", label: l.t("Кому выдан сертификат", "Whose certificate"), ..Field::default() }))
+                    (field(Field { name: "signer", label: l.t("Кому выдан сертификат", "Certificate holder"), ..Field::default() }))
                     (field(Field { name: "certificate", label: l.t("Серийный номер", "Serial number"), ..Field::default() }))
                     (field(Field { name: "valid", label: l.t("Срок действия", "Valid from and to"), ..Field::default() }))
                 }
-                button data-next { (l.t("Составить и напечатать", "Make and print")) " " kbd { "Ctrl+Enter" } }
+                button data-next { (l.t("Составить и напечатать", "Create and print")) " " kbd { "Ctrl+Enter" } }
             }
         }
     };

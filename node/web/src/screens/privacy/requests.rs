@@ -88,7 +88,7 @@ fn search_page(signed: &SignedIn, value: &str, found: Html) -> Html {
         l.t("Кто обратился", "Requested by"),
         l.t(
             "СНИЛС, номер паспорта или фамилия с именем",
-            "СНИЛС, a passport number, or the last and first name",
+            "SNILS, a passport number, or the last and first name",
         ),
     );
     let content = html! {
@@ -113,7 +113,7 @@ pub(super) async fn find(signed: SignedIn, form: Posted) -> PageResult<Html> {
         form.panel #register method="post" action="/privacy/requests" {
             h2 { (l.t("Записи этого человека", "This person's records")) }
             (super::record::copies(l.t("Кроме того, найдены:", "Also found:"), &found.copies))
-            @if found.partial { (note(l, false, l.t("Список неполный: ищите по СНИЛС или номеру документа.", "The list is incomplete: search by СНИЛС or a document's number."))) }
+            @if found.partial { (note(l, false, l.t("Список неполный: ищите по СНИЛС или номеру документа.", "The list is incomplete: search by SNILS or a document's number."))) }
             @if !found.caveat.is_empty() { p.note { (found.caveat) } }
             @if found.records.is_empty() { (empty_message(l.t("Ничего не найдено. Сверьте номер и поищите по имени; обращение можно записать и без записей.", "Nothing was found. Check the number and search by name; a request may also have no records."))) }
             @for one in &found.records { @if let Some(record) = &one.record {

@@ -207,7 +207,7 @@ pub async fn read(form: UploadForm) -> PageResult {
             Vec::from_iter(found.representatives.iter().filter(|one| own.is_empty() || one.snils == own));
         let [visitor] = fitting[..] else {
             let russian = "Посетитель не назван в доверенности, или представителей в ней несколько. Впишите СНИЛС представителя и повторите";
-            return Err(PageError::new(l, l.t(russian, "It does not name the visitor, or it names several people. Enter the representative's СНИЛС and try again")));
+            return Err(PageError::new(l, l.t(russian, "It does not name the visitor, or it names several people. Enter the representative's SNILS and try again")));
         };
         let mut his = named(visitor);
         his.merge(Fields::from_iter([
@@ -252,7 +252,7 @@ pub async fn read(form: UploadForm) -> PageResult {
             l,
             l.t(
                 russian,
-                "This service is not for such an applicant. A company needs a certificate with its ИНН",
+                "This service is not for such an applicant. A company needs a certificate with its INN",
             ),
         ));
     }
@@ -276,7 +276,7 @@ pub async fn read(form: UploadForm) -> PageResult {
             l,
             l.t(
                 "Это подпись другого человека: СНИЛС или ИНН не совпадает с уже вписанным",
-                "This is somebody else's signature: the СНИЛС or ИНН differs from the one entered",
+                "This is somebody else's signature: the SNILS or INN differs from the one entered",
             ),
         ));
     }

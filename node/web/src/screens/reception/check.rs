@@ -1,5 +1,5 @@
 //! The last step of a reception, in the order of the desk: the application is printed, read, signed and scanned, and then
-//! accepted. The warnings and the actions come first, and the summary below them.
+//! accepted. The warnings and the actions stay in view beside the summary.
 
 use super::{
     accept, applicant, application, batch, documents,
@@ -74,74 +74,78 @@ async fn page(reception: &Reception, printed: Html) -> PageResult {
         Exchange::of(reception, &contents)
     )?;
     let content = html! {
-        div.columns.check {
-            div {
-                section.panel {
-                    (heading(reception, l.t("Услуга", "Service"), &reception.path("service")))
-                    p { strong { (service::name(l, service)) } }
-                    p { (service::authority(l, service))
-                        @if !is_immediate {
-                            " · " (l.t("срок ", "term ")) (service::term(l, service))
-                            @if !service.term_verified { " " small { (l.t("(ориентировочно)", "(the term is not confirmed)")) } }
-                        }
-                    }
-                    @if !is_immediate && needs.is_collected_in_person(service.representative) { p { (rules::in_person(l)) } }
-                }
-                @if service.has_form {
-                    section.panel #answers {
-                        (heading(reception, l.t("Заявление", "Application"), &reception.path("application")))
-                        @match contents.answers.first() {
-                            Some(answers) => (ui::application::view(l, form, answers)),
-                            None if application::is_outdated(draft, service) => p.note role="status" {
-                                (l.t("Вышла новая редакция услуги: проверьте заявление.", "A new edition of the service came out: check the application."))
-                            },
-                            None if application::is_unconfirmed(draft) => p.note role="status" {
-                                (l.t("Участник сменился: проверьте ответы в заявлении.", "A party has changed: check the application's answers."))
-                            },
-                            None => p.note role="status" { (l.t("Заявление заполнено не до конца.", "The application is not complete.")) },
-                        }
-                        @if contents.answers.len() > 1 {
-                            h3 { (l.t("Объектов: ", "Objects: ")) (contents.answers.len()) }
-                            p #batch { (Vec::from_iter(contents.answers.iter().map(|answers| batch::object_of(form, answers))).join(", ")) }
-                        }
-                    }
-                }
-                section.panel {
-                    (heading(reception, l.t("Документы", "Documents"), &reception.path("documents")))
-                    ul.brought { @for row in rows.iter().filter(|row| row.taken) {
-                        li { (row.label(l)) " " small { (row.details(l)) } " " @if !is_application(row) { (scans.summary(reception, &row.field)) } }
-                    } }
-                }
-            }
-            div {
-                @if let (Some(terms), Some(payment)) = (&service.fee, &contents.payment) {
-                    section.panel #payment {
-                        (heading(reception, l.t("Оплата", "Fee"), &reception.path("fee")))
-                        (fee::summary(reception, terms, payment))
-                        @if parties.len() > 1 { p { (l.t("Платит: ", "Payer: ")) (people::name(&parties[needs.payer])) } }
-                    }
-                }
-                @for (n, party) in parties.iter().enumerate() {
+        div.review {
+            div.check {
+                div {
                     section.panel {
-                        (heading(reception, parties::title(l, service, party), &reception.party_path(n)))
-                        (person(l, party, ""))
-                        @if people::is_represented(party) {
-                            h3 { (l.t("Представитель", "Representative")) }
-                            (person(l, party, REPRESENTATIVE))
+                        (heading(reception, l.t("Услуга", "Service"), &reception.path("service")))
+                        p { strong { (service::name(l, service)) } }
+                        p { (service::authority(l, service))
+                            @if !is_immediate {
+                                " · " (l.t("срок ", "term ")) (service::term(l, service))
+                                @if !service.term_verified { " " small { (l.t("(ориентировочно)", "(the term is not confirmed)")) } }
+                            }
+                        }
+                        @if !is_immediate && needs.is_collected_in_person(service.representative) { p { (rules::in_person(l)) } }
+                    }
+                    @if service.has_form {
+                        section.panel #answers {
+                            (heading(reception, l.t("Заявление", "Application"), &reception.path("application")))
+                            @match contents.answers.first() {
+                                Some(answers) => (ui::application::view(l, form, answers)),
+                                None if application::is_outdated(draft, service) => p.note role="status" {
+                                    (l.t("Вышла новая редакция услуги: проверьте заявление.", "The service has a new edition: check the application."))
+                                },
+                                None if application::is_unconfirmed(draft) => p.note role="status" {
+                                    (l.t("Участник сменился: проверьте ответы в заявлении.", "A party has changed: check the application's answers."))
+                                },
+                                None => p.note role="status" { (l.t("Заявление заполнено не до конца.", "The application is not complete.")) },
+                            }
+                            @if contents.answers.len() > 1 {
+                                h3 { (l.t("Объектов: ", "Objects: ")) (contents.answers.len()) }
+                                p #batch { (Vec::from_iter(contents.answers.iter().map(|answers| batch::object_of(form, answers))).join(", ")) }
+                            }
+                        }
+                    }
+                    section.panel {
+                        (heading(reception, l.t("Документы", "Documents"), &reception.path("documents")))
+                        ul.brought { @for row in rows.iter().filter(|row| row.taken) {
+                            li { (row.label(l)) " " small { (row.details(l)) } " " @if !is_application(row) { (scans.summary(reception, &row.field)) } }
+                        } }
+                    }
+                }
+                div {
+                    @if let (Some(terms), Some(payment)) = (&service.fee, &contents.payment) {
+                        section.panel #payment {
+                            (heading(reception, l.t("Оплата", "Fee"), &reception.path("fee")))
+                            (fee::summary(reception, terms, payment))
+                            @if parties.len() > 1 { p { (l.t("Платит: ", "Payer: ")) (people::name(&parties[needs.payer])) } }
+                        }
+                    }
+                    @for (n, party) in parties.iter().enumerate() {
+                        section.panel {
+                            (heading(reception, parties::title(l, service, party), &reception.party_path(n)))
+                            (person(l, party, ""))
+                            @if people::is_represented(party) {
+                                h3 { (l.t("Представитель", "Representative")) }
+                                (person(l, party, REPRESENTATIVE))
+                            }
                         }
                     }
                 }
             }
+            div.verdict {
+                (notes)
+                (scan_notes(reception, &scans, &rows))
+                @if contents.answers.is_empty() {
+                    p { a.button href=(reception.path("application")) autofocus { (l.t("Заполнить заявление", "Fill in the application")) } }
+                } @else {
+                    (signing(reception, service, &scans, &rows))
+                    (acceptance(reception, &contents, &exchange, &Warnings::of(reception, &contents).await?, html! { (joining) (offer) }))
+                }
+                (refusal(reception, service))
+            }
         }
-        (notes)
-        (scan_notes(reception, &scans, &rows))
-        @if contents.answers.is_empty() {
-            p { a.button href=(reception.path("application")) autofocus { (l.t("Заполнить заявление", "Fill in the application")) } }
-        } @else {
-            (signing(reception, service, &scans, &rows))
-            (acceptance(reception, &contents, &exchange, &Warnings::of(reception, &contents).await?, html! { (joining) (offer) }))
-        }
-        (refusal(reception, service))
         (printed)
     };
     Ok(super::step(reception, "check", Some(service), content).into_response())
@@ -159,7 +163,7 @@ fn signing(reception: &Reception, service: &v1::Service, scans: &Scans, rows: &[
             form method="post" action=(reception.path("print")) {
                 (seen(reception, service))
                 button.second data-key="F7" { (l.t("Напечатать заявление и согласие", "Print the application and the consent")) " " kbd { "F7" } } " "
-                small { (l.t("Заявитель читает и подписывает. Ошибку исправьте по ссылке «Изменить» выше.", "The applicant reads and signs. Correct a mistake with a Change link above.")) }
+                small { (l.t("Заявитель читает и подписывает. Ошибку исправьте по ссылке «Изменить».", "The applicant reads and signs. Correct a mistake with a Change link.")) }
             }
             @if let Some(row) = rows.iter().find(|row| row.taken && is_application(row)) {
                 (scans::scanner_options(reception))
@@ -194,7 +198,7 @@ fn acceptance(
             &format!("{}: {}", l.t("Отправить запрос", "Send the request"), kind.title)
         }
         Route::OnTheSpot => l.t("Оказать услугу", "Provide the service"),
-        Route::ResultOnly => l.t("Перейти к выдаче", "Go on to handing out"),
+        Route::ResultOnly => l.t("Перейти к выдаче", "Continue to the hand-out"),
         _ => l.t("Принять документы", "Accept the documents"),
     };
     html! {

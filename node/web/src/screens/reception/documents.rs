@@ -424,7 +424,7 @@ fn line(reception: &Reception, scans: &Scans, row: &Row, focus: bool) -> Html {
                         }
                         @match need {
                             Some(DocumentNeed::Required) => {},
-                            Some(DocumentNeed::Interagency) => small { (l.t("Можно не приносить: запросим сами", "We can ask for it ourselves")) },
+                            Some(DocumentNeed::Interagency) => small { (l.t("Можно не приносить: запросим сами", "We can request it ourselves")) },
                             _ => small { (l.t("Нужен не всегда", "Not always needed")) },
                         }
                     }

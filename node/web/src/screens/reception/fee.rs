@@ -88,7 +88,7 @@ impl Payment {
             _ if reference.is_empty() && typed.is_empty() => return Some(payment),
             _ if reference.is_empty() => (
                 "fee_reference",
-                l.t("Впишите УИН или номер квитанции", "Type the УИН or the receipt's number").to_owned(),
+                l.t("Впишите УИН или номер квитанции", "Type the UIN or the receipt's number").to_owned(),
             ),
             _ if reference.chars().count() > CODE_MAX => {
                 ("fee_reference", l.t("Слишком длинно", "Too long").to_owned())
@@ -328,7 +328,7 @@ pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Html
                 }
             }
             div.row {
-                (input("fee_reference", l.t("УИН или номер квитанции", "УИН or the receipt's number"), "", focus && is_awaited(reception, service)))
+                (input("fee_reference", l.t("УИН или номер квитанции", "UIN or the receipt's number"), "", focus && is_awaited(reception, service)))
                 @if !reception.signed.visit.is_offline() {
                     input type="hidden" name="fee_checked" value="";
                     label.one { input type="checkbox" name="fee_checked" value="1" checked[draft.has("fee_checked")]; (l.t("Сумма и получатель проверены", "The sum and the payee are checked")) }
@@ -357,7 +357,8 @@ pub fn summary(reception: &Reception, fee: &v1::Fee, payment: &Payment) -> Html 
             (offline_note(reception))
         }
         @if payment.errors.is_empty() && (payment.unpaid() > 0 || payment.is_unassessed) {
-            @if payment.paid == 0 && !payment.awaits_move { p.note role="status" { (l.t("Оплата не подтверждена.", "The payment is not confirmed.")) } }
+            // The step's own notes name an unpaid sum.
+            @if payment.unpaid() == 0 && payment.paid == 0 && !payment.awaits_move { p.note role="status" { (l.t("Оплата не подтверждена.", "The payment is not confirmed.")) } }
             p { a.button.second href=(reception.path("fee")) { (l.t("Оформить оплату или льготу", "Record the payment or an exemption")) } }
         }
     }

@@ -168,8 +168,9 @@ fn step(
         Some(_) => STEPS.len(),
     };
     let steps = STEPS.iter().filter(|(one, ..)| match *one {
-        "application" => service.is_some_and(|service| service.has_form),
-        "fee" => service.is_some_and(|service| service.fee.is_some()),
+        "application" => service.is_none_or(|service| service.has_form),
+        // The documents' step takes the payment, so most receptions never open this one.
+        "fee" => step == "fee",
         _ => true,
     });
     let title =
@@ -197,17 +198,17 @@ fn step(
             form.park method="post" action=(reception.path("park")) {
                 (reception.hidden())
                 button.plain { (l.t("Отложить приём", "Park the reception")) } " "
-                small { (l.t("Окно освободится. Продолжит любой специалист офиса.", "The window becomes free. Any officer of the office can go on.")) }
+                small { (l.t("Окно освободится. Продолжит любой специалист офиса.", "The window becomes free. Any colleague in this office can continue it.")) }
                 noscript { p { (l.t("Сначала нажмите «Дальше», иначе введённое на этом шаге не сохранится.", "Press “Next” first, or this step's input is not saved.")) } }
             }
         }
         @if !reception.fields.is_empty() {
             details.discard {
-                summary { (l.t("Прервать приём", "Abandon")) }
+                summary { (l.t("Прервать приём", "Discard the reception")) }
                 form method="post" action=(reception.path("discard")) {
                     (reception.hidden())
-                    p { (l.t("Всё введённое по этому приёму будет стёрто.", "All that was typed for this reception will be removed.")) }
-                    button.danger { (l.t("Стереть и начать заново", "Remove and begin anew")) }
+                    p { (l.t("Всё введённое по этому приёму будет стёрто.", "Everything entered for this reception will be deleted.")) }
+                    button.danger { (l.t("Стереть и начать заново", "Delete and start again")) }
                 }
             }
         }

@@ -165,7 +165,7 @@ pub fn read_one(
         (
             has_no_number && !may_lack_numbers(service),
             "document",
-            l.t("Впишите номер документа, СНИЛС или ИНН", "Type the document's number, the СНИЛС or the ИНН"),
+            l.t("Впишите номер документа, СНИЛС или ИНН", "Type the document's number, the SNILS or the INN"),
         ),
         (role.is_none() && !service.roles.is_empty(), "role", l.t("Выберите роль", "Choose a role")),
         (
@@ -183,7 +183,7 @@ pub fn read_one(
             "rep_basis",
             l.t(
                 "По доверенности эту услугу получить нельзя",
-                "This service is not given by a power of attorney",
+                "This service is not available under a power of attorney",
             ),
         ),
     ];

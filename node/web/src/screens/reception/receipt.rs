@@ -25,7 +25,10 @@ pub async fn show(signed: SignedIn, Path(id): Path<String>, Query(query): Query<
     if case.state() == CaseState::Draft {
         return Err(PageError::new(
             l,
-            l.t("Документы по этому делу ещё не приняты", "The documents of this case are not taken in yet"),
+            l.t(
+                "Документы по этому делу ещё не приняты",
+                "The documents of this case have not been accepted yet",
+            ),
         ));
     }
     let refused = case.acceptance_refused.then_some(l.t("Отказано в приёме", "Not accepted"));
@@ -61,8 +64,17 @@ pub async fn show(signed: SignedIn, Path(id): Path<String>, Query(query): Query<
         None => own_sheet,
     };
     let done = match case.route() {
-        Route::OnTheSpot => l.t("Услуга оказана, дело ", "The service is done, case "),
-        _ => l.t("Документы приняты, дело ", "Taken in, case "),
+        Route::OnTheSpot => l.t("Услуга оказана, дело ", "Service provided, case "),
+        _ => l.t("Документы приняты, дело ", "Documents accepted, case "),
+    };
+    let again_form = |flag: &str, label: &str| {
+        html! {
+            form method="post" action="/reception/again" {
+                (request())
+                input type="hidden" name="case" value=(id);
+                button.second name=[(!flag.is_empty()).then_some(flag)] value="true" { (label) }
+            }
+        }
     };
     let content = html! {
         h1.unseen { (title) }
@@ -71,16 +83,17 @@ pub async fn show(signed: SignedIn, Path(id): Path<String>, Query(query): Query<
             div.onward {
                 (prints::button(l.t("Напечатать расписку", "Print the receipt")))
                 (prints::print_all_button(l, &id))
-                (prints::beside_receipt(l, &id))
-                form method="post" action="/reception/again" {
-                    (request())
-                    input type="hidden" name="case" value=(id);
-                    button.second { (l.t("Оформить ещё услугу", "Add another service")) }
-                    @if case.applicants.first().is_some_and(|first| people::is_represented(&people::write(first))) {
-                        " " button.second name="another" value="true" { (l.t("Тот же представитель, другой заявитель", "Same representative, another applicant")) }
+                (again_form("", l.t("Оформить ещё услугу", "Add another service")))
+                details #more.menu {
+                    summary { (l.t("Другие действия", "Other actions")) }
+                    div {
+                        (prints::beside_receipt(l, &id))
+                        @if case.applicants.first().is_some_and(|first| people::is_represented(&people::write(first))) {
+                            (again_form("another", l.t("Тот же представитель, другой заявитель", "Same representative, another applicant")))
+                        }
+                        (complex::add_button(&signed, &case))
                     }
                 }
-                (complex::add_button(&signed, &case))
                 a href=(format!("/cases/{id}")) { (l.t("Открыть дело", "Open the case")) }
             }
         }
@@ -137,7 +150,7 @@ pub async fn again(mut reception: Reception, Form(form): Form<AgainForm>) -> Pag
             reception.l,
             reception.l.t(
                 "Сначала закончите, отложите или прервите начатый приём.",
-                "Finish, park or abandon the reception that you have begun.",
+                "Finish, park or discard the reception that you have begun.",
             ),
         ));
     }

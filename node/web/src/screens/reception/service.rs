@@ -243,7 +243,7 @@ pub async fn show(reception: Reception, Query(query): Query<ServiceQuery>) -> Pa
         @if !query.recorded.is_empty() { (note(l, true, &format!("{} № {}", l.t("Консультация записана:", "Consultation recorded:"), query.recorded))) }
         @if !query.recorded.is_empty() && !query.about.is_empty() {
             @let asks = [("service", &*query.about), ("number", &query.recorded), ("print", "1"), ("back", "/reception")];
-            p { a.button.second href=(url_with("/consultation", &asks)) data-key="F9" { (l.t("Напечатать памятку", "Print a leaflet")) " " kbd { "F9" } } }
+            p { a.button.second href=(url_with("/consultation", &asks)) data-key="F9" { (l.t("Напечатать памятку", "Print the memo")) " " kbd { "F9" } } }
         }
         @if let Some(closed) = summary(&list, &wanted).filter(|service| !names::is_offered(service, office)) {
             p #closed.note {

@@ -22,8 +22,8 @@ const SOURCES: [(ColumnSource, &str, &str); 11] = [
     (ColumnSource::ResultNote, "заметка к результату (ПДн)", "note on the result (personal)"),
     (ColumnSource::CaseNumber, "номер дела (ПДн)", "number of the case (personal)"),
     (ColumnSource::ApplicantName, "заявитель (ПДн)", "applicant (personal)"),
-    (ColumnSource::ApplicantInn, "ИНН заявителя (ПДн)", "applicant's ИНН (personal)"),
-    (ColumnSource::ApplicantSnils, "СНИЛС заявителя (ПДн)", "applicant's СНИЛС (personal)"),
+    (ColumnSource::ApplicantInn, "ИНН заявителя (ПДн)", "applicant's INN (personal)"),
+    (ColumnSource::ApplicantSnils, "СНИЛС заявителя (ПДн)", "applicant's SNILS (personal)"),
     (ColumnSource::ApplicantAddress, "адрес заявителя (ПДн)", "applicant's address (personal)"),
 ];
 const KINDS: [(ColumnKind, &str, &str); 3] = [

@@ -103,7 +103,7 @@ fn input(
         "uin" => l.t("20 или 25 знаков, из квитанции или уведомления", "20 or 25 characters, from the bill"),
         "payers" => l.t(
             "Через запятую: паспорт, СНИЛС, ИНН; у организации ИНН/КПП",
-            "Between commas: passport, СНИЛС, ИНН; ИНН/КПП of a company",
+            "Between commas: passport, SNILS, INN; INN/KPP of a company",
         ),
         _ => "",
     };

@@ -114,6 +114,7 @@ pub async fn show(signed: SignedIn) -> PageResult<Html> {
         }
         (queues(l, &of_office))
         (others)
+        (crate::screens::desk::bookings::hindered_note(&signed, &office.code).await)
         (comments::unread(&signed, &unread, office.utc_offset_minutes))
         (workloads(l, &all, &loads, &team))
         @for ((id, heading, _), list) in sections.iter().zip(&lists) {

@@ -12,15 +12,15 @@ pub fn expected(l: Language, name: &str) -> &'static str {
             "Type the series and number as the document prints them",
         ),
         "snils" => {
-            l.t("Проверьте цифры СНИЛС: такого номера не бывает", "Check the digits: there is no such СНИЛС")
+            l.t("Проверьте цифры СНИЛС: такого номера не бывает", "Check the digits: there is no such SNILS")
         }
         "inn" => {
-            l.t("Проверьте цифры ИНН: такого номера не бывает", "Check the digits: there is no such ИНН")
+            l.t("Проверьте цифры ИНН: такого номера не бывает", "Check the digits: there is no such INN")
         }
         "ogrn" | "ogrnip" => {
-            l.t("Проверьте цифры ОГРН: такого номера не бывает", "Check the digits: there is no such ОГРН")
+            l.t("Проверьте цифры ОГРН: такого номера не бывает", "Check the digits: there is no such OGRN")
         }
-        "kpp" => l.t("В КПП девять знаков", "КПП has nine characters"),
+        "kpp" => l.t("В КПП девять знаков", "KPP has nine characters"),
         "last_name" => l.t(
             "Впишите фамилию. Если её нет в документе, впишите только имя",
             "Type the last name. If the document has none, type only the first name",
