@@ -187,7 +187,11 @@ impl Backend {
         if let (Some(lender), CallResult::Done { .. }) = (lender, &result)
             && let Err(failure) = Box::pin(self.judge_returned(&lender, deadline)).await
         {
-            return CallResult::Unknown { reason: failure.reason().to_owned() };
+            // The erasure stands and must be logged. A clerk can have the payment compared again.
+            tracing::warn!(
+                reason = failure.reason(),
+                "the money that an erased draft gave back was not judged"
+            );
         }
         result
     }
