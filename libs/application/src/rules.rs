@@ -53,7 +53,44 @@ pub struct Party<'a> {
     pub representative: &'a str,
 }
 
+/// A fact about a person that an application may leave out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PartyFact {
+    BirthDate,
+    Sex,
+}
+
+impl PartyFact {
+    /// Returns the name of the party's field that gives the fact.
+    pub const fn field(self) -> &'static str {
+        match self {
+            Self::BirthDate => "birth_date",
+            Self::Sex => "sex",
+        }
+    }
+}
+
 impl Party<'_> {
+    /// Returns the facts that some of these conditions of rules ask about this party, and that it has not given. A rule does not hold
+    /// without its fact, so the fee or the documents may be wrong until that is known.
+    pub fn unknown_facts<'a>(&self, conditions: impl Iterator<Item = &'a String>) -> Vec<PartyFact> {
+        if !matches!(self.kind, "person" | "non_citizen") {
+            return Vec::new();
+        }
+        let subjects = conditions.filter_map(|condition| subject(condition).split_once('.'));
+        let asked = BTreeSet::from_iter(
+            subjects.filter(|(scope, _)| [ANY_PARTY, self.role].contains(scope)).map(|(_, name)| name),
+        );
+        let all = [
+            (PartyFact::BirthDate, "age", self.born.is_none()),
+            (PartyFact::Sex, "sex", self.sex.is_empty()),
+        ];
+        all.into_iter()
+            .filter(|(_, name, is_unknown)| *is_unknown && asked.contains(name))
+            .map(|(fact, ..)| fact)
+            .collect()
+    }
+
     fn age(&self, day: Date) -> &'static str {
         match self.born.map(BirthDate::latest) {
             None => "",

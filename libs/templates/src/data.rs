@@ -287,6 +287,8 @@ pub struct Case {
     pub missing_until: String,
     /// The originals that the applicant left, and gets back. The form `issue` has those that its hand-out returned.
     pub originals: Vec<String>,
+    /// The originals that a hand-out has not returned and that the centre still owes, each with its place, in the form `issue`.
+    pub originals_owed: Vec<String>,
     /// The result's documents that have a name or a reference, in the form `issue`.
     pub results: Vec<String>,
     /// The move that the form `papers` confirms.

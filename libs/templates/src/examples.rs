@@ -198,6 +198,7 @@ pub fn case(form: Form) -> Case {
         missing: vec!["Согласие супруга".into()],
         missing_until: "04.03.2026".into(),
         originals: vec!["Договор купли-продажи".into()],
+        originals_owed: vec!["Свидетельство о браке (в ведомстве)".into()],
         results: vec!["Выписка из ЕГРН, № 17".into()],
         moved: crate::data::Moved {
             direction: "Возвращено заявителю".into(),

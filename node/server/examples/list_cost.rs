@@ -170,6 +170,7 @@ fn main() -> Result<()> {
                 size: 25,
                 now_ms: NOW_MS,
                 indexed: true,
+                has_queues: true,
                 rows_max: ROWS_MAX,
             };
             let (mut times, mut found) = (Vec::new(), String::new());

@@ -27,6 +27,8 @@ function show(html, path, push, search = null) {
   document.documentElement.lang = page.documentElement.lang;
   document.documentElement.toggleAttribute('data-figures', page.documentElement.hasAttribute('data-figures'));
   $('main').replaceWith(main);
+  // The connection sends a count of the menu only when it changes.
+  for (const count of page.querySelectorAll('.waiting-work')) count.textContent = document.getElementById(count.id)?.textContent ?? '';
   for (const part of $('.masthead', page) ? ['.masthead', '.colophon'] : ['header nav', 'header #help']) {
     if ($(part, page)) $(part)?.replaceWith($(part, page));
   }

@@ -1,4 +1,4 @@
-//! A page's WebSocket connection. It pushes changes of the queue strip and of the cluster's notices, and
+//! A page's WebSocket connection. It pushes changes of the queue strip, of the menu's counts and of the cluster's notices, and
 //! renews the workstation's lease (R-R1, R-R4).
 //!
 //! The server sends pings, which the browser's network stack answers even for a tab that has been hidden for
@@ -12,7 +12,7 @@
 use crate::{
     hall::{QueueSnapshot, Subscription},
     office::LinkWatch,
-    screens::{desk, office::banner::LinkBanner},
+    screens::{desk, office::banner::LinkBanner, work::Counts},
     ui::labels::notices,
     visit::{AuthRejection, SignedIn},
 };
@@ -21,7 +21,11 @@ use axum::{
     extract::ws::{Message, WebSocket, WebSocketUpgrade},
     response::Response,
 };
-use futures::{SinkExt, StreamExt, stream::SplitSink};
+use futures::{
+    FutureExt, SinkExt, StreamExt,
+    future::{Fuse, FusedFuture},
+    stream::SplitSink,
+};
 use okno_client::reason;
 use okno_client::{
     read_error,
@@ -219,6 +223,12 @@ impl Page {
         let mut last_pong = Instant::now();
         // Render immediately, and then on every change.
         let mut draw = Some(Instant::now());
+        // The counts are read when a page is shown. They are no duty of the loop, which must go on renewing the lease.
+        let count = |signed: &SignedIn| {
+            let signed = signed.clone();
+            async move { Counts::load(&signed).await }.boxed().fuse()
+        };
+        let mut counting = if office.is_some() { count(&self.signed) } else { Fuse::terminated() };
         loop {
             tokio::select! {
                 () = stop.stopped() => {
@@ -235,10 +245,16 @@ impl Page {
                     // not), so re-read the queue.
                     Some(Ok(Message::Text(_))) => {
                         if let Some(subscription) = &subscription { subscription.refresh() }
+                        if office.is_some() { counting = count(&self.signed) }
                         if !self.send_text("{}").await { return }
                     }
                     Some(Ok(_)) => {}
                 },
+                counted = &mut counting, if !counting.is_terminated() => {
+                    // Ignored: the menu shows no counts rather than old ones, and the pages themselves report the failure.
+                    let parts = counted.unwrap_or_default().in_menu(&self.signed);
+                    if !self.send_parts(parts).await { return }
+                }
                 _ = ping.tick() => {
                     // The script cannot see pings, so also send a text message by which it can detect a dead
                     // connection.
@@ -324,6 +340,11 @@ impl Page {
         if let Some((office, snapshot)) = queue {
             fresh.push(("strip", desk::strip(&self.signed, office, snapshot).into_string()));
         }
+        self.send_parts(fresh).await
+    }
+
+    /// Sends those of the parts that have changed. Returns false if the browser has disconnected.
+    async fn send_parts(&mut self, mut fresh: Vec<(&'static str, String)>) -> bool {
         fresh.retain(|(place, html)| self.sent_parts.get(place) != Some(html));
         if fresh.is_empty() {
             return true;

@@ -41,6 +41,8 @@ pub const LEDGERS_LEVEL: u32 = 11;
 pub const CLAIMS_LEVEL: u32 = 12;
 /// The feature level at which a decision names its files, and a head waives a request.
 pub const DELIVERIES_LEVEL: u32 = 12;
+/// The feature level at which a folder can stay behind its register, and a hand-out can leave originals with the authority.
+pub const TASKS_LEVEL: u32 = 12;
 
 /// The context of any browser request, signed in or not: its cookies, language, address and path.
 #[derive(Clone)]

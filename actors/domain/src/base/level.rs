@@ -59,6 +59,8 @@ pub const DELIVERIES: u32 = 12;
 pub const AFTER_CASES: u32 = 12;
 /// The level at which a head closes a window that has a visitor.
 pub const VACATING: u32 = 12;
+/// The level at which a case stands in queues, a clerk closes a task, and a signed application is outdated by a correction.
+pub const TASKS: u32 = 12;
 
 /// Returns true if a cluster at `level` may use a feature that requires `needed`.
 pub const fn allows(level: u32, needed: u32) -> bool {

@@ -61,6 +61,7 @@ mod services;
 mod signatures;
 mod staff;
 mod submissions;
+mod tasks;
 mod transfers;
 mod validators;
 mod work;

@@ -625,3 +625,38 @@ fn a_new_address_learns_of_an_imported_suspension() {
     let (_, order) = scene.work("mail", sent()).expect("a notice");
     assert!(format!("{order:?}").contains("приостановл"), "{order:?}");
 }
+
+#[test]
+fn an_invitation_goes_to_a_corrected_telephone_unless_the_chosen_one_was_somebody_elses() {
+    use crate::entities::tasks::renamed;
+    for (chosen, expected) in [(PHONE, "8 900 000-00-02"), ("8 900 000-00-09", "8 900 000-00-09")] {
+        let mut scene = Scene::new();
+        scene.world.level = level::TASKS;
+        scene.give(&renamed("Пётр", PHONE)).unwrap();
+        scene.choose("", chosen);
+        scene.step(Step::Accept);
+        scene.give(&renamed("Пётр", "8 900 000-00-02")).unwrap();
+        scene.make_ready();
+        let invitations = scene.notices().into_iter().filter(|notice| notice.occasion.name() == "ready");
+        assert_eq!(Vec::from_iter(invitations.map(|notice| notice.to)), [mobile(expected).unwrap()]);
+    }
+}
+
+#[test]
+fn a_clerk_calls_the_applicant_whom_no_invitation_has_reached() {
+    use okno_domain::case::{
+        ledger,
+        todo::{Closable, Queue},
+    };
+    let mut scene = Scene::new();
+    scene.world.level = level::TASKS;
+    scene.step(Step::Accept);
+    scene.make_ready();
+    scene.choose("", PHONE);
+    let queues = |scene: &Scene| scene.world.cases[&scene.case].state.queues();
+    assert_eq!(queues(&scene), []);
+    scene.work("sms", VerdictKind::Reject { reason: "bad_number".into(), body: None }).unwrap();
+    assert_eq!(queues(&scene), [Queue::Call]);
+    scene.give(&ledger::Command::CloseTask { task: Closable::Call, note: "Придёт".into() }.into()).unwrap();
+    assert_eq!(queues(&scene), []);
+}

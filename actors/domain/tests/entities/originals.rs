@@ -248,7 +248,7 @@ impl Office {
             Act::HandOut { returns_it } => {
                 let returned = Vec::from_iter(returns_it.then_some(1));
                 let step = Step::Issue { received_by: "Образцов".into(), paper_copy: false };
-                let ticks = Some(Ticks { returned, rest_kept: false });
+                let ticks = Some(Ticks { returned, rest_kept: false, rest_awaited: false });
                 self.give(id, ledger::Command::Step { step, ticks, needed: String::new() }.into())
             }
             Act::Unclaim if self.case(id).state() == State::ReadyForIssue => {

@@ -107,7 +107,7 @@ impl Snapshot {
                 || case.missing_work_rows(level).or(case.missing_search_rows(level)).is_some()
         };
         let listed = self.case_for_lists(this)?;
-        let may_lack_list = |case: &Case| case.has_result() || !case.payments().is_empty();
+        let may_lack_list = |case: &Case| case.is_open() || case.has_result() || !case.payments().is_empty();
         let whole =
             if listed.as_ref().is_some_and(may_lack_list) { self.entity::<Case>(&this.id)? } else { None };
         let lacks_list = |case: Case| case.lacks_list(world.at(case.head().changed_ms), level);

@@ -10,7 +10,7 @@ use crate::{
 };
 use jiff::civil::Date;
 use okno_domain::{
-    case::{Case, State, is_done, work::Comment},
+    case::{Case, State, is_done, todo::Queue, work::Comment},
     entity::{EntityRef, Kind},
     rows::{self, KeyDay, Table, WorkFacts},
     time::{local_date, local_hour_ms, plus_days},
@@ -19,7 +19,7 @@ use okno_storage::commit::EntityKey;
 use okno_storage::error::StorageError;
 use std::{
     cmp::Reverse,
-    collections::{BTreeMap, BinaryHeap},
+    collections::{BTreeMap, BTreeSet, BinaryHeap},
 };
 
 /// The number of index rows that one call examines. A list of unfinished cases has no such limit, so its counts are exact.
@@ -68,6 +68,7 @@ pub struct Filter {
     /// Empty means any officer. An empty id selects the cases without one.
     pub officers: Vec<String>,
     pub urgency: Option<Urgency>,
+    pub queue: Option<Queue>,
     pub opened_from: Option<Date>,
     pub opened_to: Option<Date>,
 }
@@ -80,7 +81,9 @@ impl Filter {
 
     fn includes(&self, state: State) -> bool {
         let chosen = if self.states.is_empty() { !is_done(state) } else { self.states.contains(&state) };
-        chosen && (self.urgency.is_none() || state.term_runs())
+        chosen
+            && self.queue.is_none_or(|queue| queue.may_have(state))
+            && (self.urgency.is_none() || state.term_runs())
     }
 
     fn matches(&self, facts: &WorkFacts<'_>, today: KeyDay) -> bool {
@@ -103,6 +106,8 @@ pub struct Request<'a> {
     pub now_ms: i64,
     /// False while older cases may lack their rows. The query then loads the facts of each case.
     pub indexed: bool,
+    /// False while older cases may lack their rows in the queues. A query for a queue then loads each case.
+    pub has_queues: bool,
     pub rows_max: usize,
 }
 
@@ -163,6 +168,8 @@ pub(super) fn case_id(entity: &[u8]) -> String {
 /// bits are inverted. A position by deadline has the deadline before that.
 struct Merge<'a> {
     request: Request<'a>,
+    /// The ids of the cases in the filter's queue, if it names one.
+    queued: Option<BTreeSet<String>>,
     by_time: Best,
     by_deadline: Best,
     /// The counts by state number.
@@ -181,7 +188,8 @@ impl Merge<'_> {
     }
 
     fn take(&mut self, range: &Range, facts: &WorkFacts<'_>, key: &[u8], entity: &[u8]) {
-        if !self.request.filter.matches(facts, range.today) {
+        let is_queued = self.queued.as_ref().is_none_or(|ids| ids.contains(&case_id(entity)));
+        if !is_queued || !self.request.filter.matches(facts, range.today) {
             return;
         }
         self.states[usize::from(range.state.number())] += 1;
@@ -297,11 +305,50 @@ impl Snapshot {
         Ok(found)
     }
 
+    /// Returns the ids of the first `limit` cases in an office's queue, without loading any.
+    pub fn queued(&self, queue: Queue, office: &str, limit: usize) -> Result<Vec<String>, StorageError> {
+        let from = rows::case_by_applicant_prefix(&queue.list().key(office));
+        let rows =
+            self.view.rows(Table::CaseByApplicant.number(), &from, &after_prefix(&from), None, limit)?;
+        Ok(rows.iter().map(|(_, entity)| entity.id().to_owned()).collect())
+    }
+
+    /// Returns the ids of the cases that stand in a queue of one of the filter's offices.
+    fn queue_of(
+        &self,
+        queue: Queue,
+        request: Request<'_>,
+        ranges: &[Range],
+    ) -> Result<BTreeSet<String>, StorageError> {
+        let (offices, mut ids) = (&request.filter.offices, BTreeSet::new());
+        if request.has_queues || queue.is_listed() && request.indexed {
+            for office in offices.keys() {
+                ids.extend(self.queued(queue, office, ROWS_MAX)?);
+            }
+            return Ok(ids);
+        }
+        let table = if request.indexed { Table::CaseForWork } else { Table::CaseByState };
+        for range in ranges {
+            for (_, entity) in
+                self.view.rows(table.number(), &range.from, &range.to, None, ROWS_MAX / LOAD_COST)?
+            {
+                let is_queued = |case: &Case| {
+                    case.queues().contains(&queue) && offices.contains_key(case.holding_office())
+                };
+                if self.entity::<Case>(entity.id())?.is_some_and(|read| is_queued(&read.value)) {
+                    ids.insert(entity.id().to_owned());
+                }
+            }
+        }
+        Ok(ids)
+    }
+
     pub fn work_list(&self, request: Request<'_>) -> Result<Page, StorageError> {
         let ranges = ranges(request.filter, request.now_ms);
         let best = || Best { size: request.size, cases: BinaryHeap::new() };
         let mut merge = Merge {
             request,
+            queued: request.filter.queue.map(|queue| self.queue_of(queue, request, &ranges)).transpose()?,
             by_time: best(),
             by_deadline: best(),
             states: [0; 256],

@@ -4,11 +4,13 @@ use okno_domain::case::ledger::custody::{Cause, Holder, Item, Move};
 use okno_domain::{
     case::{
         self, CaseFee, FeeStatus,
+        basis::FormerBasis,
         ledger::{
             Entry, Ledger,
             claims::{Claim, Standing},
             results::Decided,
         },
+        todo::{Closable, Closed, Queue, Queued},
     },
     complaint, draft,
     entity::{Kind, Principal},
@@ -34,6 +36,10 @@ pub fn records() -> Vec<Record> {
             reporter: Some(Principal { kind: "portal".into(), id: "site".into() }),
         });
     let decided = Decided { step: 3, documents: vec![2, 4] };
+    let former = FormerBasis { basis: [4; 16], last_print: 2, last_document: 1 };
+    let closed = [Closable::Correct, Closable::Ask, Closable::SignAgain, Closable::Call]
+        .map(|task| Closed { task, occasion: 3 });
+    let queued = Queued { office: "tikhaya".into(), queues: Queue::ALL.into() };
     let entries = [
         Entry::Claims(claims.to_vec()),
         Entry::Judged(claims[3].clone()),
@@ -41,6 +47,10 @@ pub fn records() -> Vec<Record> {
         Entry::Decided(decided.clone()),
         Entry::Waived { kind: "inn.by-document".into(), reason: "Нет соглашения".into() },
         Entry::RequestsOutdated(2),
+        Entry::Outdated(former),
+        Entry::Queued(queued.clone()),
+        Entry::ScanDiscarded { document: 2, reason: "Чужой паспорт".into() },
+        Entry::TaskClosed { closed: closed[3], note: "Придёт завтра".into() },
         Entry::Moved(Move {
             items: vec![Item::Document(3)],
             to: Holder::Case("first".into()),
@@ -62,6 +72,9 @@ pub fn records() -> Vec<Record> {
         decided: Some(decided),
         waived: vec!["inn.by-document".into()],
         outdated_requests: 2,
+        former_bases: vec![former],
+        closed: closed.to_vec(),
+        queued,
         money: okno_domain::case::ledger::money::Money {
             is_taken_from_other_payer: true,
             ..Default::default()

@@ -29,6 +29,7 @@ fn request(filter: &Filter) -> Request<'_> {
         size: 2,
         now_ms: START_MS,
         indexed: true,
+        has_queues: true,
         rows_max: ROWS_MAX,
     }
 }

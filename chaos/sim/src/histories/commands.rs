@@ -40,12 +40,13 @@ kinds! {
     amend: case::amend::Action { Revoke Extend CorrectDocument StrikeDocument CorrectResult Annul };
     work: case::work::Command { Assign Comment MarkRead };
     authority: case::authority::AuthorityAction { Receive Return Result Refusal Resume WithFile Suspend Issue };
-    ledger: case::ledger::Command { Pay CancelRefund Give Take Move Recall ReturnResult Step Judge Yield SettleDispute NameResult ConfirmDelivery WaiveRequest };
+    ledger: case::ledger::Command { Pay CancelRefund Give Take Move Recall ReturnResult Step Judge Yield SettleDispute NameResult ConfirmDelivery WaiveRequest
+        CloseTask Arrive LeaveBehind };
     automation: case::automation::Command { Accept Finish Stop };
     complex: case::complex::Command { Join StopWaiting };
     review: case::inbox::ReviewResult { PapersAsked Refused };
     scan: case::scans::Action { Add Sign }
-    except { Arrange Composed Certify } "They change the files within one scan, which other features only hold or release.";
+    except { Arrange Composed Certify Discard } "They change the files within one scan, which other features only hold or release.";
     transfer: transfer::Command { Open Add Remove KeepPrint HandOver AttachScan CheckOff Cancel };
     request: request::Command { Register Extend Close };
     entry: entry::Command { Add Correct Strike Erase Hold };

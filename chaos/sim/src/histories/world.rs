@@ -62,6 +62,8 @@ pub struct Tracked {
     pub refunds: BTreeMap<u32, u64>,
     /// True if the portal's last submission was made below feature level 11, which keeps no digest of it.
     pub is_order_old: bool,
+    /// True once a clerk has said at a hand-out that the other originals are still with the authority.
+    pub awaits_rest: bool,
     /// The portal's last submission that succeeded.
     pub order: Option<Submission>,
     /// The parties whose names were last checked.

@@ -251,6 +251,7 @@ fn confirmation(l: Language, path: &str, action: AuthorityAction, grounds: &[v1:
         p {
             @if action == AuthorityAction::Receive { (l.t("Сверьте полученные документы со списком.", "Check the documents that arrived against the list.")) }
             @else if action == AuthorityAction::Suspend { (l.t("Это увидят МФЦ и заявитель.", "The centre and the applicant will see this.")) }
+                @else if action == AuthorityAction::Return { (l.t("Причину прочтут МФЦ и заявитель. Возврат бумаг МФЦ отметит, когда получит их.", "The centre and the applicant will read the reason. The centre checks the papers off when they arrive.")) }
                 @else if action == AuthorityAction::Issue { (l.t("Дело будет завершено и уйдёт из вашего списка.", "The case will end, and leave your list.")) }
                 @else if action == AuthorityAction::Resume { (l.t("Срок снова пойдёт с сегодняшнего дня.", "The term runs again from today.")) }
                 @else { (l.t("Это прочтёт МФЦ, заявитель увидит новое состояние дела, а комплект уйдёт из ожидающих решения. Возврат бумаг МФЦ отметит, когда получит их.", "The centre will read this, the applicant will see the new state, and the set will no longer await a decision. The centre checks the papers off when they arrive.")) }

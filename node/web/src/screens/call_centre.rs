@@ -89,7 +89,8 @@ fn statuses(l: Language, found: &v1::FindCaseStatusResponse) -> Html {
                 tbody { @for case in &found.cases { @if let Some(status) = &case.status { tr {
                     th scope="row" { (labels::number(&status.number)) br; (case.applicant) }
                     td { (names::clipped(&status.service_name, names::TITLE_MAX)) }
-                    td { strong { (labels::case(l, status.state())) } br; @if status.state() != CaseState::ReadyForIssue || !super::cases::papers::is_result_away(case.obligations.as_ref()) { (outlook(l, status)) } (super::cases::papers::whereabouts(l, case.obligations.as_ref())) }
+                    td { strong { (labels::case(l, status.state())) } br; @if status.state() != CaseState::ReadyForIssue || !super::cases::papers::is_result_away(case.obligations.as_ref()) { (outlook(l, status)) } (super::cases::tasks::whereabouts(l, case.obligations.as_ref()))
+                        @for line in super::cases::tasks::advice(l, case.obligations.as_ref()) { p { (line) } } }
                     td { (status.office_name) br; (status.office_address) br; (case.office_phone) }
                 } } } }
             }

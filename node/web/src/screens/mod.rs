@@ -43,7 +43,7 @@ mod scans;
 pub mod sight;
 mod sign_in;
 mod signing;
-mod work;
+pub mod work;
 
 use crate::prelude::*;
 

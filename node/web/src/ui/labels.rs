@@ -84,7 +84,12 @@ pub fn case(l: Language, state: CaseState) -> &'static str {
 
 /// Returns the label of a listed case's state. An annulled case has the state of a withdrawn one.
 pub fn listed(l: Language, case: &okno_client::v1::CaseSummary) -> &'static str {
-    if case.annulled { l.t("Аннулировано", "Annulled") } else { self::case(l, case.state()) }
+    match case.state() {
+        _ if case.annulled => l.t("Аннулировано", "Annulled"),
+        CaseState::Accepted if case.returned => l.t("Возвращено ведомством", "Returned by the authority"),
+        CaseState::ReadyForIssue if case.refused => l.t("Отказ готов к выдаче", "Refusal ready to collect"),
+        state => self::case(l, state),
+    }
 }
 
 /// Formats kopecks as the value of an input: `350` or `350,50`.

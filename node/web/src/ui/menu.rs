@@ -66,6 +66,24 @@ fn items(role: Role) -> (&'static [Item], &'static [Item]) {
     }
 }
 
+/// The pages whose items have a count of waiting work, each with the id of the count's element.
+const COUNTED: [(Item, &str); 5] = [
+    (TODAY, "count-today"),
+    (TRANSFERS, "count-transfers"),
+    (HANDING_OUT, "count-handing-out"),
+    (INBOX, "count-inbox"),
+    (COMPLAINTS, "count-complaints"),
+];
+/// The id of the sum of the counts that the closed list hides.
+const COUNT_OF_LIST: &str = "count-other";
+
+/// Returns the number for each of a role's counts, by its element's id. `of_page` gives the number for a page's path.
+pub fn counts(role: Option<Role>, of_page: impl Fn(&str) -> u32) -> Vec<(&'static str, u32)> {
+    let (_, list) = role.map(items).unwrap_or_default();
+    let hidden = list.iter().map(|item| of_page(item.0)).sum();
+    COUNTED.iter().map(|(item, id)| (*id, of_page(item.0))).chain([(COUNT_OF_LIST, hidden)]).collect()
+}
+
 /// Renders a role's links, and marks the one that leads to `path`.
 pub fn links(l: Language, role: Option<Role>, path: &str) -> Html {
     let (row, list) = role.map(items).unwrap_or_default();
@@ -74,12 +92,20 @@ pub fn links(l: Language, role: Option<Role>, path: &str) -> Html {
     let path = if is_of_office { OFFICES.0 } else { path };
     let current =
         row.iter().chain(list).filter(|item| path.starts_with(item.0)).max_by_key(|item| item.0.len());
-    let link = |item: &Item| html! { a href=(item.0) aria-current=[(current == Some(item)).then_some("page")] { (l.t(item.1, item.2)) } };
+    // The page's connection fills the counts in, so that no page waits for them.
+    let has_counts = role.is_some_and(|role| crate::roles::CLERKS.contains(&role));
+    let count = |id: &str| html! { @if has_counts { span.waiting-work id=(id) {} } };
+    let link = |item: &Item| {
+        html! { a href=(item.0) aria-current=[(current == Some(item)).then_some("page")] {
+            (l.t(item.1, item.2))
+            @if let Some((_, id)) = COUNTED.iter().find(|(counted, _)| counted == item) { (count(id)) }
+        } }
+    };
     html! {
         @for item in row { (link(item)) }
         @if !list.is_empty() {
             details.menu {
-                summary.current[current.is_some_and(|item| list.contains(item))] { (l.t("Прочее", "Other")) }
+                summary.current[current.is_some_and(|item| list.contains(item))] { (l.t("Прочее", "Other")) (count(COUNT_OF_LIST)) }
                 div { @for item in list { (link(item)) } }
             }
         }

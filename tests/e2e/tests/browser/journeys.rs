@@ -44,7 +44,7 @@ async fn click_leaves_nothing_to_hit(browser: &Browser, css: &str) {
     browser.double_click(css).await;
     browser.see_not(css).await;
     let script = "const was = arguments[0];
-        return [...document.querySelectorAll('#next-step, #confirm')].map((one) => one.getBoundingClientRect())
+        return [...document.querySelectorAll('#next-step, #awaited-step, #confirm')].map((one) => one.getBoundingClientRect())
             .map((box) => box.left > was.right || box.right < was.left).join() === 'true'";
     browser.until("the next button in another column", script, vec![place]).await;
 }
@@ -148,21 +148,22 @@ async fn an_overdue_case_survives_stray_clicks_and_goes_to_a_representative() {
     }
 
     only_the_head_extends_the_term(&browser, &home, &case).await;
-    browser.see("#next-step[href='/transfers']", "Передать по реестру").await;
+    browser.see("#next-step[href='/transfers?send=true']", "Передать по реестру").await;
     click_leaves_nothing_to_hit(&browser, "#send-directly").await;
     browser.see(".confirmation", "Посетителев Пример").await;
     browser.is_accessible().await;
     assert_eq!(current().await.state(), CaseState::Accepted);
     click_leaves_nothing_to_hit(&browser, "#confirm").await;
     assert_eq!(current().await.state(), CaseState::AtAuthority);
+    // The decision is the authority's task, so nothing is blue until it has come.
+    browser.see_not("#next-step").await;
+    browser.begin_step("Внести результат").await;
+    browser.fill("reference", "Выписка № 17").await;
+    browser.confirm().await;
     check_layout(&browser).await;
-    for (step, name, text) in
-        [("Внести результат", "reference", "Выписка № 17"), ("Подготовить к выдаче", "note", "Шкаф <b>2</b>")]
-    {
-        browser.begin_step(step).await;
-        browser.fill(name, text).await;
-        browser.confirm().await;
-    }
+    browser.begin_step("Подготовить к выдаче").await;
+    browser.fill("note", "Шкаф <b>2</b>").await;
+    browser.confirm().await;
     hand_out_to_a_representative(&browser).await;
 
     // Error pages keep the menu. The administrator's and the head's are the longest.

@@ -12,7 +12,7 @@ use okno_e2e::{
 };
 use std::path::Path;
 
-async fn upload(desk: &Desk, name: &str) -> proto::NamedFile {
+pub async fn upload(desk: &Desk, name: &str) -> proto::NamedFile {
     let bytes = std::fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("samples").join(name)).unwrap();
     let file = desk.client.upload_file(QUIET_OFFICE, name, &bytes).await.unwrap();
     proto::NamedFile { id: file.id, name: format!("C:\\Сканы\\{name}") }

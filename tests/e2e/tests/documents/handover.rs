@@ -58,6 +58,7 @@ fn add(transfer: &str, case: &str, reason: &str) -> proto::AddToTransferRequest 
         transfer_id: transfer.into(),
         case: case.into(),
         reason: reason.into(),
+        check_tasks: false,
     }
 }
 

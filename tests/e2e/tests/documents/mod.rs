@@ -2,7 +2,7 @@
 
 mod batches;
 mod bucket;
-mod case_scans;
+pub mod case_scans;
 mod changed_sheets;
 mod complete_scans;
 mod complex;

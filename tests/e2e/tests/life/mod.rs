@@ -17,6 +17,11 @@ fn sixteen_walks_meet_only_known_faults() {
 }
 
 #[test]
+fn staff_who_follow_the_button_end_every_case_rightly() {
+    life(&["follow", "0", "16"]);
+}
+
+#[test]
 fn the_script_of_each_known_fault_still_fails() {
     life(&["known"]);
 }

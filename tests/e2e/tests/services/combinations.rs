@@ -141,6 +141,7 @@ async fn the_trail_of_an_erased_case_has_its_handover(cluster: &Cluster) {
             transfer_id: register(),
             case: id.clone(),
             reason: "срочно".into(),
+            check_tasks: false,
         })
         .await
         .unwrap();

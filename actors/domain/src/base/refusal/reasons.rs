@@ -210,6 +210,9 @@ reasons! {
     PAPER_CONFLICT FailedPrecondition
         "Это противоречит тому, где числятся документы"
         "This contradicts the recorded whereabouts of the papers";
+    CASE_TASK_UNKNOWN FailedPrecondition
+        "Эта задача уже выполнена или больше не нужна. Обновите страницу"
+        "The case has no open task of this kind";
     RECEIVER_NOT_ELIGIBLE FailedPrecondition
         "Заявитель этой категории не может получить услугу"
         "The service is not available to this kind of applicant";

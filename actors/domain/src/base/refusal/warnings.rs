@@ -15,6 +15,9 @@ reasons! {
     ROUTE_BYPASSED FailedPrecondition
         "Решение по этой услуге принимает центр, передавать дело в ведомство не нужно"
         "The case was sent to an authority although the centre decides it. This is only a warning";
+    TASK_SKIPPED FailedPrecondition
+        "Шаг сделан, хотя перед ним оставалась невыполненная задача"
+        "The step was taken although the case had an earlier open task, whose name follows. This is only a warning";
     FEE_UNPAID FailedPrecondition
         "Оплата не подтверждена"
         "The case was accepted without a recorded payment of its fee. This is only a warning";

@@ -58,6 +58,8 @@ methods! {
             callers[portal connector] roles[] outside[ConfirmDelivery] admin[];
         WaiveRequest "Отказ от обязательного запроса" "Waiving a required request" Changed Nothing Online []
             callers[operator] roles[] outside[] admin[];
+        CloseCaseTask "Отметка о выполнении задачи по делу" "Closing a case's task" Changed Nothing Online []
+            callers[operator] roles[] outside[] admin[];
         MoveCase "Перенос дела в другую услугу" "Moving a case to another service" Changed Nothing Online []
             callers[operator] roles[] outside[] admin[];
         MovePapers "Отметка о передаче документов" "Recording a move of papers" Changed Nothing Online []
@@ -86,6 +88,8 @@ methods! {
     "okno.v1.WorkService" {
         ListWork "Рабочий список дел" "Listing cases for work" Reads Rows Offline []
             callers[operator auditor admin] roles[Director] outside[] admin[ReadCases];
+        CountWork "Число дел в очередях работы" "Counting the queues of work" Reads Nothing Offline []
+            callers[operator] roles[] outside[] admin[];
         AssignCase "Назначение специалиста по делу" "Assigning a case" Changed Nothing Online []
             callers[operator] roles[] outside[] admin[];
         AddComment "Комментарий к делу" "Commenting on a case" Changed Nothing Online []

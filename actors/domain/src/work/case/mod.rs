@@ -27,6 +27,7 @@ mod progress;
 mod requests;
 mod staff;
 mod term;
+pub mod todo;
 
 use self::{
     documents::sharing,
@@ -40,7 +41,7 @@ use self::{
     term::{deadlines, timers},
 };
 pub use self::{
-    documents::{amend, printable, prints, scans, signatures},
+    documents::{amend, basis, printable, prints, scans, signatures},
     effects::notices,
     intake::{complex, import, inbox, submit},
     model::{life, routes, types},
@@ -225,6 +226,7 @@ impl Case {
                     .into_iter()
                     .chain(self.missing_search_rows(context.level))
                     .chain(self.relist(context).filter(|_| self.lacks_list(context.dated(), context.level)))
+                    .chain(self.requeue(context.level))
                     .collect();
                 Ok(self.with_upgrade(decide::done(events, Reply::None), context))
             }
@@ -473,6 +475,17 @@ impl Entity for Case {
                 ) =>
             {
                 level::DELIVERIES
+            }
+            Event::Ledger(entry)
+                if matches!(
+                    **entry,
+                    ledger::Entry::Outdated(_)
+                        | ledger::Entry::TaskClosed { .. }
+                        | ledger::Entry::ScanDiscarded { .. }
+                        | ledger::Entry::Queued(_)
+                ) =>
+            {
+                level::TASKS
             }
             Event::Ledger(_) => level::LEDGERS,
             Event::Work(work::Event::Commented(comment)) if comment.cause.is_some() => level::RULES,

@@ -75,6 +75,7 @@ impl World {
             self.check_facts(slot, &case);
             if self.has_rules() && !case.is_blocked() {
                 self.check_offers(slot, &case);
+                self.check_tasks(before, &case);
                 self.check_custody(before, &case);
                 before.inspect(|before| self.check_hand_out(before, &case));
             }

@@ -121,6 +121,7 @@ impl World {
     fn check_originals(&mut self, before: &Case, case: &Case) {
         let steps = Vec::from_iter(case.all_steps().filter(|one| one.number > before.head().steps_last));
         let moves = &case.ledger().moves[before.ledger().moves.len()..];
+        let awaits_rest = self.cases.iter().any(|one| one.id == case.id() && one.awaits_rest);
         let is_original = |one: &&Document| {
             (&*one.kind, &*one.added_by.kind, one.form) == ("passport", "operator", DocumentForm::Original)
                 && one.handling != DocumentHandling::Shown
@@ -139,7 +140,11 @@ impl World {
                 || moves.iter().any(|one| one.cause != Cause::Step && one.items.contains(&item))
                 || match is {
                     Holder::Recipient | Holder::Kept => has(&[StepKind::Issue, StepKind::HandOut]),
-                    Holder::Authority => is_carried || has(&[StepKind::SendToAuthority]),
+                    Holder::Authority => {
+                        is_carried
+                            || has(&[StepKind::SendToAuthority])
+                            || awaits_rest && has(&[StepKind::Issue])
+                    }
                     Holder::Centre => {
                         is_carried
                             || has(&[

@@ -8,6 +8,7 @@ mod ledgers;
 mod offers;
 mod privacy;
 mod reports;
+mod tasks;
 
 pub use cases::{View, decision_of, payer_of};
 pub use reports::Reports;
@@ -57,6 +58,8 @@ pub enum Invariant {
     Plans,
     /// Without a module, a calendar or a service, a command is refused, has its usual outcome, or warns.
     Unchecked,
+    /// An unfinished case has a task, its first one can be done and then ends, and the queues have the cases with such tasks.
+    Tasks,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

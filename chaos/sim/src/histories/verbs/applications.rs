@@ -60,21 +60,29 @@ fn payment(w: &mut World, kopecks: u64) -> FeeRecord {
 
 /// Lets the portal confirm that the first applicant of its order has got the result.
 fn confirm_delivery(w: &mut World) -> Option<()> {
-    let case = w.case().filter(|case| case.is_external() && case.state() == State::ReadyForIssue)?;
+    let (names_party, names_files) = (w.varies(), w.pick(2) == 0);
+    // Few orders get this far by chance.
+    for _ in 0..4 {
+        if w.case().filter(|case| case.is_external())?.state() != State::ReadyForIssue {
+            super::cases::advance(w)?;
+        }
+    }
+    super::cases::attach_result(w)?;
+    let case = w.case().filter(|case| case.state() == State::ReadyForIssue)?;
     let mut grant = w.cluster.world().directory.grant(Grantee::Portal, &shop().id)?.clone();
     if grant.actions.insert(Action::ConfirmDelivery) {
         w.send::<Directory>(&admin(), directory::ENTITY_ID, directory::Command::PutGrant(Box::new(grant)))?;
     }
     let first = case.parties().first()?.id;
     let results = case.documents().filter(|one| one.effective_kind() == "result").map(|one| one.number);
-    let (party, documents) = (w.maybe(|_| first), w.maybe(|_| results.collect()));
+    let (party, documents) = (if names_party { first } else { 0 }, results.filter(|_| names_files).collect());
     let confirm = okno_domain::case::ledger::Command::ConfirmDelivery { party, documents };
     w.send::<Case>(&shop(), case.id(), confirm.into())?;
     w.tracked().collectors.extend(case.applicants().next().map(Resident::of));
     Some(())
 }
 
-fn order(w: &mut World) -> Option<()> {
+pub fn order(w: &mut World) -> Option<()> {
     let service = services::ruled(w.one_of([Route::Automatic, Route::Authority])?);
     let answers = Some(answers(w, &service, false)?);
     let opening = Opening { answers, ..opening(w, Some(service))? };

@@ -188,7 +188,7 @@ fn review(w: &mut World) -> Option<()> {
 }
 
 /// Takes a step towards a ready result.
-fn advance(w: &mut World) -> Option<()> {
+pub fn advance(w: &mut World) -> Option<()> {
     let case = w.case()?;
     let step = match (case.state(), case.route(), w.pick(8)) {
         (State::Draft, Route::ResultOnly, _) => {
@@ -293,7 +293,7 @@ fn change_parties(
     Some(())
 }
 
-fn correct_party(w: &mut World) -> Option<()> {
+pub fn correct_party(w: &mut World) -> Option<()> {
     change_parties(w, |w, all| {
         let Applicant::Person(person) = w.one_of(all)? else { return None };
         person.name.last_name.push('а');
@@ -361,8 +361,8 @@ fn change_document(w: &mut World) -> Option<()> {
     w.give(command)
 }
 
-/// Attaches a signed result if the case has none, and has a party download it.
-fn download(w: &mut World) -> Option<()> {
+/// Attaches a signed result, unless the case has one.
+pub fn attach_result(w: &mut World) -> Option<()> {
     let (case, kind) = (w.case()?, okno_application::documents::RESULT.to_owned());
     matches!(case.state(), State::ResultReceived | State::ReadyForIssue | State::Unclaimed | State::Issued)
         .then_some(())?;
@@ -378,6 +378,13 @@ fn download(w: &mut World) -> Option<()> {
         })?;
         scan(w, case.head().documents_last + 1, true)?;
     }
+    Some(())
+}
+
+/// Has a party download the signed result.
+fn download(w: &mut World) -> Option<()> {
+    let case = w.case()?;
+    attach_result(w)?;
     if case.state() == State::ResultReceived {
         w.give(Command::Advance { step: Step::MakeReady { note: String::new() } })?;
     }

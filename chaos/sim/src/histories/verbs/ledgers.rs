@@ -290,9 +290,12 @@ fn waive_request(w: &mut World) -> Option<()> {
         let owed = case.owed_requests(world.at(w.cluster.now_ms)).pop()?;
         Some((owed.kind.code.clone(), owed.obstacle.is_some()))
     };
+    if w.case().is_none() {
+        super::applications::order(w)?;
+    }
     let (kind, is_barred) = owed(w)?;
     if !is_barred {
-        super::region::agree(w)?;
+        super::region::put_agreement(w, true)?;
     }
     let reason = w.text();
     w.give(Command::WaiveRequest { kind, reason }.into())
@@ -321,7 +324,10 @@ fn take_step(w: &mut World) -> Option<()> {
             .into(),
         );
     }
-    let ticks = Ticks { returned: w.maybe(|_| vec![1]), rest_kept: w.varies() };
+    let rest_awaited = w.cluster.level() >= okno_domain::level::TASKS && w.varies();
+    w.tracked().awaits_rest |= rest_awaited;
+    let ticks =
+        Ticks { returned: w.maybe(|_| vec![1]), rest_kept: !rest_awaited && w.varies(), rest_awaited };
     w.give(
         Command::Step {
             step: Step::Issue { received_by: text, paper_copy: false },

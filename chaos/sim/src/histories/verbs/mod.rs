@@ -7,6 +7,7 @@ mod paper;
 mod privacy;
 mod records;
 mod region;
+mod tasks;
 
 use super::world::World;
 
@@ -62,6 +63,7 @@ pub fn all() -> impl Iterator<Item = &'static Verb> {
         applications::VERBS,
         cases::VERBS,
         ledgers::VERBS,
+        tasks::VERBS,
         paper::VERBS,
         privacy::VERBS,
         records::VERBS,

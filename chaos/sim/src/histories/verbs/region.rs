@@ -44,13 +44,18 @@ fn publish(w: &mut World) -> Option<()> {
 }
 
 /// Makes an agreement with the authority, which may have ended or end soon.
-pub(super) fn agree(w: &mut World) -> Option<()> {
+fn agree(w: &mut World) -> Option<()> {
+    let bars_requests = w.varies();
+    put_agreement(w, bars_requests)
+}
+
+pub(super) fn put_agreement(w: &mut World, bars_requests: bool) -> Option<()> {
     let (case, world, today) = (w.case().filter(|_| w.has_rules())?, w.cluster.world(), w.today());
     let until = w.one_of([None, None, Some(3), Some(-1)])?.map(|days| plus_days(today, days));
     let services = w.maybe(|_| vec![case.head().service.clone()]);
     let agreement = Agreement {
         contract: Contract { number: "1".into(), from: Some(plus_days(today, -30)), until, services },
-        kinds: w.maybe(|_| vec!["other".into()]),
+        kinds: Vec::from_iter(bars_requests.then(|| "other".into())),
         transfer: Some(working(1)),
         formats: w.maybe(|_| vec!["xml".into()]),
         file_megabytes: w.maybe(|_| Some(1)),

@@ -1,8 +1,9 @@
 //! An outsider's view of a case, and its row in a list.
 
 use super::{Outsider, public, public_note};
-use crate::features::cases::convert::summary;
+use crate::features::cases::{convert::summary, tasks::for_applicant};
 use okno_domain::case::{Case, InteragencyRequest, StepRecord};
+use okno_infra::identity;
 use okno_proto::v1;
 
 impl Outsider<'_> {
@@ -29,7 +30,7 @@ impl Outsider<'_> {
             returned: staff.returned.map(|own| public!(CaseReturn of own { reason, time })),
             review: staff.review.map(|own| public!(ApplicationReview of own { refused, text, until, papers_came, time, actor })),
             fee: staff.fee.map(|own| public!(CaseFee of own { kopecks, exemption, status, reference, paid_kopecks })),
-            obligations: staff.obligations.map(obligations)
+            obligations: staff.obligations.map(|own| self.obligations(own))
         })
     }
 
@@ -39,6 +40,21 @@ impl Outsider<'_> {
             case_id, number, old_number, office, location, service, batch, object, applicant, documents, opened_at, opened_on,
             officer, state, refused, annulled, set_at_authority, deadline, transfer_due;
             key: self.key(case)
+        })
+    }
+
+    fn obligations(&self, staff: v1::Obligations) -> v1::Obligations {
+        let paper = |own: v1::Paper| public!(Paper of own { document, name, holder, held_by, due });
+        let task =
+            |own: v1::CaseTask| public!(CaseTask of own { kind, owner, text, advice, last_day, papers });
+        // Only a portal acts for the applicant.
+        let is_portal = self.caller.kind == identity::Kind::Portal;
+        let staff = for_applicant(staff);
+        public!(Obligations of staff {
+            missing_documents, documents_due, unpaid_kopecks, refundable_kopecks, payer, in_person, awaited_requests, copies_left,
+            correctable, recalled, correcting, suspension_ground, needed;
+            papers: staff.papers.into_iter().map(paper).collect(),
+            tasks: staff.tasks.into_iter().filter(|_| is_portal).map(task).collect()
         })
     }
 
@@ -87,15 +103,6 @@ impl Outsider<'_> {
 
 fn document(staff: v1::Document) -> v1::Document {
     public!(Document of staff { number, kind, form, handling, sheets, reference, note, added_at, added_by })
-}
-
-fn obligations(staff: v1::Obligations) -> v1::Obligations {
-    let paper = |own: v1::Paper| public!(Paper of own { document, name, holder, held_by, due });
-    public!(Obligations of staff {
-        missing_documents, documents_due, unpaid_kopecks, refundable_kopecks, payer, in_person, awaited_requests, copies_left,
-        correctable, recalled, correcting, suspension_ground, needed;
-        papers: staff.papers.into_iter().map(paper).collect()
-    })
 }
 
 /// Reduces a case to its progress, which names no applicant.

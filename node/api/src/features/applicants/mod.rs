@@ -200,7 +200,7 @@ async fn get_progress(
         returned: displayed.returned.is_some(),
         acceptance_refused: displayed.acceptance_refused,
         annulled: displayed.annulled,
-        obligations: displayed.obligations,
+        obligations: displayed.obligations.map(cases::tasks::for_applicant),
         accepted_at: case.head().due.as_ref().and_then(|due| timestamp(due.accepted_ms)),
         changed_at: displayed.changed_at,
         visits: call.visits(&case, number)?,

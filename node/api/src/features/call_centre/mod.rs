@@ -61,7 +61,8 @@ async fn find_case_status(
             case_id: case.id().to_owned(),
             status: Some(disclose_case(&call, case)?),
             applicant: case.caller_name(text),
-            obligations: super::cases::obligations::with_papers(case, call.dated(&world)),
+            obligations: super::cases::obligations::with_papers(case, call.dated(&world))
+                .map(super::cases::tasks::for_applicant),
             office_phone: office.map(|office| office.details.phone.clone()).unwrap_or_default(),
         });
     }

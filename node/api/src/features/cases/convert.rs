@@ -252,6 +252,7 @@ pub fn summary(case: &Case) -> v1::CaseSummary {
     let root = case.head();
     v1::CaseSummary {
         obligations: None,
+        returned: case.returned().is_some(),
         refused: case.complex_status() == okno_domain::case::complex::Status::Refused,
         key: String::new(),
         matched_party: String::new(),

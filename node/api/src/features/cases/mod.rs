@@ -13,6 +13,8 @@ pub(crate) mod people;
 mod plans;
 mod results;
 mod submit;
+mod task_texts;
+pub(crate) mod tasks;
 
 use crate::{
     access::{outside, scope::Scope},
@@ -163,6 +165,7 @@ pub fn routes(routes: &mut Routes) {
         .write(results::name)
         .write(results::confirm_delivery)
         .write(results::waive_request)
+        .write(tasks::close)
         .write(plans::move_case)
         .write(papers::move_papers)
         .write(papers::recall)

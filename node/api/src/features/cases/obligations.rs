@@ -1,5 +1,6 @@
 //! What the parties of a case owe and are owed. The case's page, its receipt, the status page and the work list all show this.
 
+use super::tasks;
 use crate::wire::date_text;
 use okno_domain::case::{
     Lifecycle,
@@ -11,7 +12,13 @@ use okno_domain::{
 };
 use okno_proto::v1;
 
+/// Returns the obligations for a row of a list: without the papers, and without the sentences of the tasks.
 pub(crate) fn obligations(case: &Case, catalogue: Dated<'_>) -> Option<v1::Obligations> {
+    let tasks = case.todo(catalogue).iter().map(|task| tasks::brief(case, task)).collect();
+    Some(v1::Obligations { tasks, ..facts(case, catalogue)? })
+}
+
+fn facts(case: &Case, catalogue: Dated<'_>) -> Option<v1::Obligations> {
     let service = case.service(catalogue)?;
     let (needs, missing) = (case.requirements(service), case.owed_documents(service));
     let named = |kind: &&DocumentKind| v1::Ground {
@@ -43,6 +50,7 @@ pub(crate) fn obligations(case: &Case, catalogue: Dated<'_>) -> Option<v1::Oblig
         copies_left: count(case.copies_left()),
         correctable: case.is_correctable(),
         papers: Vec::new(),
+        tasks: Vec::new(),
         recalled: case.is_recalled(),
         correcting: case.note(Topic::Misprint).is_some(),
         suspension_ground: ground.map(|own| v1::Text { ru: own.name.ru.clone(), en: own.name.en.clone() }),
@@ -51,7 +59,11 @@ pub(crate) fn obligations(case: &Case, catalogue: Dated<'_>) -> Option<v1::Oblig
 }
 
 pub(crate) fn with_papers(case: &Case, catalogue: Dated<'_>) -> Option<v1::Obligations> {
-    Some(v1::Obligations { papers: super::papers::papers(case, catalogue), ..obligations(case, catalogue)? })
+    Some(v1::Obligations {
+        papers: super::papers::papers(case, catalogue),
+        tasks: case.todo(catalogue).iter().map(|task| tasks::described(case, task, catalogue)).collect(),
+        ..facts(case, catalogue)?
+    })
 }
 
 pub(super) fn ledger(case: &Case, catalogue: Dated<'_>) -> v1::CaseLedger {

@@ -16,6 +16,7 @@ use okno_domain::{
             Command, Entry, List, Topic,
             custody::{Cause, Holder, Item},
         },
+        todo::Closable,
     },
     catalogue::Dated,
     typed,
@@ -120,6 +121,23 @@ pub(crate) fn describe(entry: &Entry, language: Language) -> EventText {
             "request_waived",
             ("Обязательный запрос снят", "a required request is waived"),
             format!("{kind}: {reason}"),
+        ),
+        Entry::TaskClosed { closed, note } => (
+            "task_closed",
+            match closed.task {
+                Closable::Correct => ("Замечания ведомства устранены", "the returned case is corrected"),
+                Closable::Ask => {
+                    ("Сведения о заявителе узнать не удалось", "a party's details cannot be learnt")
+                }
+                Closable::SignAgain => ("Новая подпись не нужна", "no new signature is needed"),
+                Closable::Call => ("Заявителю позвонили", "the applicant was called"),
+            },
+            note.clone(),
+        ),
+        Entry::ScanDiscarded { document, reason } => (
+            "scan_discarded",
+            ("Удалён скан документа", "the scan of a document was discarded"),
+            format!("№ {document}. {reason}"),
         ),
         Entry::Claims(_) => {
             return event_text(

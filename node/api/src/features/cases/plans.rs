@@ -38,7 +38,11 @@ pub(super) async fn take_step(call: WriteCall, message: v1::TakeStepRequest) -> 
     let (advance, mut with) = (message.advance.unwrap_or_default(), message.with_case_ids);
     with.sort();
     with.dedup();
-    let ticks = message.returned.map(|own| Ticks { returned: own.documents, rest_kept: own.rest_kept });
+    let ticks = message.returned.map(|own| Ticks {
+        returned: own.documents,
+        rest_kept: own.rest_kept,
+        rest_awaited: own.rest_awaited,
+    });
     let intent =
         Intent { step: convert::step_from(advance.step)?, with, ticks, needed: typed::line(&message.needed) };
     call.require_level(intent.step.level()).await?;

@@ -4,8 +4,10 @@ use super::{application::Application, fee, sheets};
 use crate::features::cases::papers;
 use okno_domain::{
     case::{
-        Case, Document, DocumentForm, DocumentHandling, Lifecycle, State, ledger::custody::Item,
-        printable::not_due, release::Way,
+        Case, Document, DocumentForm, DocumentHandling, Lifecycle, State,
+        ledger::custody::{Holder, Item},
+        printable::not_due,
+        release::Way,
     },
     catalogue::Dated,
     entity::Refusal,
@@ -49,6 +51,11 @@ pub(super) fn data(form: Form, case: &Case, beside: Beside<'_>) -> data::Case {
             let named = |one: &Document| sheets::paper(case, Item::Document(one.number), catalogue);
             data.originals =
                 latest.into_iter().flat_map(|record| case.returned_with(record)).map(named).collect();
+            let owed = case.papers().filter(|(item, _)| *item != Item::Result && case.is_owed(*item));
+            data.originals_owed = Vec::from_iter(owed.map(|(item, holder)| {
+                let place = if holder == Holder::Authority { "в ведомстве" } else { "в МФЦ" };
+                format!("{} ({place})", sheets::paper(case, item, catalogue))
+            }));
             // A blocked or withdrawn case releases no result.
             let results = case.release(Way::Desk, catalogue).into_iter().flatten();
             data.results =

@@ -303,7 +303,9 @@ pub(crate) async fn list(call: ReadCall, message: v1::ListPrintsRequest) -> Resu
     let target = case_ref(&message.case_id)?;
     let call = call.read_barrier(message.read.as_ref()).await?;
     let case = call.readable_case(&target.id)?;
-    let prints = case.value.prints().map(convert::print).collect();
+    let shown =
+        |print| v1::CasePrint { outdated: case.value.is_print_outdated(print), ..convert::print(print) };
+    let prints = case.value.prints().map(shown).collect();
     Ok(v1::ListPrintsResponse { meta: call.read_meta_at(case.applied_index), prints })
 }
 

@@ -86,7 +86,15 @@ pub fn line(transfer: &Transfer, line: &Line, case: &Case, catalogue: Dated<'_>)
         since: timestamp(line.since_ms),
         reason: incomplete_reason(transfer, line, case, catalogue).to_owned(),
         authority_deadline: case.head().due.as_ref().map(|due| deadline(&due.deadlines.execution)),
+        tasks: Vec::new(),
     }
+}
+
+/// Returns what must be done before a case leaves on a register with this purpose.
+pub fn tasks_before(purpose: Purpose, case: &Case, catalogue: Dated<'_>, level: u32) -> Vec<v1::CaseTask> {
+    let tasks =
+        if purpose == Purpose::Sets { case.tasks_before_sending(catalogue, level) } else { Vec::new() };
+    tasks.iter().map(|task| crate::features::cases::tasks::described(case, task, catalogue)).collect()
 }
 
 /// Returns the catalogue's name for a document kind, or the kind's code if it is not listed.

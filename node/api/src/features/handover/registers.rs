@@ -6,7 +6,7 @@ use crate::{
     access::scope::Scope,
     backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    lookup::case_unknown,
+    lookup::{case_ref, case_unknown},
     wire::required,
 };
 use crate::{
@@ -16,13 +16,14 @@ use crate::{
 };
 use okno_cluster::api::Proposer;
 use okno_domain::{
-    case::Case,
+    case::{self, Case, ledger},
     directory::Role,
-    entity::{EntityRef, Kind},
+    entity::{EntityRef, Kind, Refusal},
     level,
     office_sync::HallOwner,
     refusal::{
-        CASE_NOT_ON_TRANSFER, SENDER_OFFLINE, TRANSFER_EXISTS, TRANSFER_NOT_PRINTED, TRANSFER_UNKNOWN, refuse,
+        CASE_CHECKED_OFF, CASE_NOT_ON_TRANSFER, CASE_NOT_READY, PAPER_RECEIVED, SENDER_OFFLINE,
+        TRANSFER_EXISTS, TRANSFER_NOT_PRINTED, TRANSFER_UNKNOWN, refuse,
     },
     transfer::{
         AuthorityResponse, Command, LineStatus, Print, Purpose, Reply, State, Transfer, parse_id, transfer_id,
@@ -169,6 +170,19 @@ pub async fn open(call: NodeCall, mut message: v1::OpenTransferRequest) -> Resul
 pub async fn add(call: NodeWrite, message: v1::AddToTransferRequest) -> Result<v1::AddToTransferResponse> {
     let id = id_from(&call, &message.transfer_id)?;
     let case = call.case_typed(&message.case).await?;
+    // A retry finds the case listed, and gets the register's first reply.
+    if message.check_tasks && case.placement().is_none_or(|own| !own.stands.holds()) {
+        let purpose = call.find_transfer(&id)?.map_or(Purpose::Office, |transfer| transfer.head().purpose);
+        let tasks =
+            convert::tasks_before(purpose, &case, call.dated(&call.query.world()), call.platform.level());
+        if let Some(text) = tasks.into_iter().find_map(|task| task.text) {
+            return Err(Failure::Refused(Refusal {
+                text_ru: text.ru,
+                text_en: text.en,
+                ..refuse(CASE_NOT_READY)
+            }));
+        }
+    }
     let command = Command::Add { case: case.id().to_owned(), reason: typed::line(&message.reason) };
     let (transfer, line, meta) = call.line_command((&id, case.id()), command).await?;
     Ok(v1::AddToTransferResponse { meta, transfer: Some(transfer), line })
@@ -180,6 +194,14 @@ pub async fn remove(
 ) -> Result<v1::RemoveFromTransferResponse> {
     let id = id_from(&call, &message.transfer_id)?;
     let case = call.case_typed(&message.case).await?;
+    if message.left_behind {
+        let command = ledger::Command::LeaveBehind { transfer: id.clone() };
+        let (_, meta) = call.command_to::<Case>(case_ref(case.id())?, command.into()).await?;
+        let is_off =
+            |transfer: &Transfer| transfer.line(case.id()).is_none_or(|line| line.stands != LineStatus::Out);
+        let (transfer, meta) = call.await_transfer(&id, meta, is_off).await?;
+        return Ok(v1::RemoveFromTransferResponse { meta, transfer: Some(convert::transfer(&transfer)) });
+    }
     let command = Command::Remove { case: case.id().to_owned() };
     let (transfer, _, meta) = call.line_command((&id, case.id()), command).await?;
     Ok(v1::RemoveFromTransferResponse { meta, transfer: Some(transfer) })
@@ -260,8 +282,59 @@ pub async fn check_off(
     let back =
         AuthorityResponse { refusal, reference: typed::line(&message.reference), ready: message.make_ready };
     let case = call.case_typed(&message.case).await?;
+    let is_own_register = message.transfer_id.trim().is_empty()
+        || case
+            .placement()
+            .is_some_and(|own| id_from(&call, &message.transfer_id).is_ok_and(|id| id == own.transfer));
+    // The register is asked first, so that it answers the retry of a call which it has taken.
+    match check_off_register(&call, &message.transfer_id, &case, back.clone()).await {
+        Err(failure)
+            if message.without_register
+                && is_own_register
+                && [CASE_NOT_ON_TRANSFER.code, CASE_CHECKED_OFF.code, PAPER_RECEIVED.code]
+                    .contains(&failure.reason()) =>
+        {
+            let plan = || {
+                let (case, world) = (call.stored_case(case.id())?, call.query.world());
+                case.plan_arrival(&back, call.dated(&world), call.platform.level()).map_err(Failure::Refused)
+            };
+            // A repeated scan of a case that has come from another office is that register's to explain.
+            let (reply, meta) = call.run_plan(case.id(), plan).await.map_err(|own| match own.reason() {
+                reason
+                    if failure.reason() == PAPER_RECEIVED.code
+                        && [CASE_NOT_ON_TRANSFER.code, CASE_CHECKED_OFF.code].contains(&reason) =>
+                {
+                    failure
+                }
+                _ => own,
+            })?;
+            // Below level 12 the reply is that of the last step, which may only have made the result ready.
+            let is_one_command = level::allows(call.platform.level(), level::TASKS);
+            let decided = if is_one_command {
+                matches!(reply, case::Reply::Advanced(_))
+            } else {
+                case.is_at_authority()
+            };
+            Ok(v1::CheckOffCaseResponse {
+                meta,
+                case_id: case.id().to_owned(),
+                decided,
+                ..Default::default()
+            })
+        }
+        answer => answer,
+    }
+}
+
+/// Checks a case off the register with this typed id, or off its own if that is empty.
+async fn check_off_register(
+    call: &NodeWrite,
+    typed_id: &str,
+    case: &Case,
+    back: AuthorityResponse,
+) -> Result<v1::CheckOffCaseResponse> {
     let own = case.placement().filter(|placement| placement.stands != LineStatus::Off);
-    let id = match (message.transfer_id.trim(), own) {
+    let id = match (typed_id.trim(), own) {
         ("", Some(placement)) => placement.transfer.clone(),
         ("", None) => {
             let mut refusal = refuse(CASE_NOT_ON_TRANSFER).with("case_id", case.id());
@@ -269,14 +342,14 @@ pub async fn check_off(
             refusal.text_en = "The case left on no register: advance the case itself".to_owned();
             return Err(Failure::Refused(refusal));
         }
-        (named, _) => id_from(&call, named)?,
+        (named, _) => id_from(call, named)?,
     };
     if case.office_placement().is_some_and(|placement| placement.transfer == id) {
         call.expect_sender_informed(&call.transfer(&id)?)?;
     }
     let command = Command::CheckOff { case: case.id().to_owned(), back };
     let (transfer, line, meta) = call.line_command((&id, case.id()), command).await?;
-    Ok(v1::CheckOffCaseResponse { meta, transfer: Some(transfer), line })
+    Ok(v1::CheckOffCaseResponse { meta, transfer: Some(transfer), line, ..Default::default() })
 }
 
 pub async fn cancel(
@@ -297,7 +370,18 @@ pub async fn get(call: NodeRead, message: v1::GetTransferRequest) -> Result<v1::
     let lines = sheet::cases(&call, &transfer)?;
     let (world, mut shown) = (call.query.world(), convert::transfer(&transfer));
     shown.print.take_if(|_| sheet::is_outdated(&call, &transfer, &lines));
-    let lines = lines.iter().map(|(line, case)| convert::line(&transfer, line, case, call.dated(&world)));
+    let lines = lines.iter().map(|(line, case)| {
+        let mut shown = convert::line(&transfer, line, case, call.dated(&world));
+        if line.stands == LineStatus::Listed {
+            shown.tasks = convert::tasks_before(
+                transfer.head().purpose,
+                case,
+                call.dated(&world),
+                call.platform.level(),
+            );
+        }
+        shown
+    });
     let lines = match call.courier_scope() {
         Some(_) => lines.map(for_courier).collect(),
         None => lines.collect(),
@@ -371,6 +455,16 @@ impl NodeWrite {
         let (Reply::Done { transfer: id }, meta) = self.command_to::<Transfer>(target, command).await? else {
             return Err(unexpected_reply());
         };
+        self.await_transfer(&id, meta, answered).await
+    }
+
+    /// Returns a register's state after the commit `meta`, once `answered` is true or the deadline is near.
+    async fn await_transfer(
+        &self,
+        id: &str,
+        meta: Option<v1::WriteMeta>,
+        answered: impl Fn(&Transfer) -> bool,
+    ) -> Result<(Transfer, Option<v1::WriteMeta>)> {
         let committed = meta.map_or(0, |meta| meta.applied_index);
         // The command is committed, but this node lags. A retry with the same request id returns the reply.
         let behind = |_| Failure::Unknown { reason: "NODE_BEHIND".to_owned() };
@@ -378,7 +472,7 @@ impl NodeWrite {
         let until = self.context.deadline.checked_sub(RESPONSE_MARGIN).unwrap_or_else(Instant::now);
         loop {
             let before = self.node.cluster.applied_index();
-            let transfer = self.transfer(&id)?;
+            let transfer = self.transfer(id)?;
             let over = answered(&transfer) || Instant::now() >= until;
             if over || self.node.cluster.wait_applied(before + 1, until).await.is_err() {
                 return Ok((transfer, self.write_meta(self.node.cluster.applied_index())));

@@ -16,6 +16,7 @@ use okno_domain::{
         handover::{Dispatch, set_groups},
         inbox::ReviewResult,
         set::Medium,
+        todo::Queue,
     },
     catalogue::{Dated, Service},
     exchange::Content,
@@ -50,12 +51,20 @@ impl Call {
         let subject = format!("list state={} office={office}", names.join(","));
         let page = self.page(size, PAGE, subject.as_bytes(), token)?;
         self.record_read(&subject)?;
+        // Of the many results that are ready, only the few whose storage is over can leave.
+        let has_queues = self.query.world().directory.cases_level() >= level::TASKS;
+        let (queued, states): (Vec<State>, Vec<State>) =
+            states.iter().partition(|state| has_queues && **state == State::ReadyForIssue);
+        let queued = queued.iter().map(|_| CaseFilter::Applicant(Queue::EndStorage.list().key(&office)));
         let own =
             states.iter().map(|state| CaseFilter::State { state: *state, office: Some(office.clone()) });
         // A draft never leaves its office.
         let held = states.iter().filter(|state| **state != State::Draft);
         let held = held.map(|state| CaseFilter::Held { office: office.clone(), state: Some(*state) });
-        let filters = own.chain(held).chain(states.is_empty().then(|| CaseFilter::ToForward(office.clone())));
+        let filters = own
+            .chain(held)
+            .chain(queued)
+            .chain(names.is_empty().then(|| CaseFilter::ToForward(office.clone())));
         // A page position is an index into `filters`, followed by an optional cursor within that filter.
         let (first, mut after) = match page.after.as_deref() {
             None | Some([]) => (0, None),
@@ -112,6 +121,7 @@ pub async fn ready(call: ReadCall, message: v1::ListReadyCasesRequest) -> Result
             case: Some(summary(case)),
             authority: service.authority.clone(),
             purpose: to_wire(&purpose),
+            tasks: convert::tasks_before(purpose, case, call.dated(&world), call.platform.level()),
             gaps: match purpose {
                 Purpose::Sets => {
                     convert::gaps(&case.set(service, Medium::Paper).gaps, service, call.context.language)

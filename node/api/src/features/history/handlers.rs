@@ -10,6 +10,7 @@ use crate::{
     wire::{self, actor},
 };
 use futures::Stream;
+use okno_domain::registry::AnyEvent;
 use okno_proto::v1;
 use okno_runtime::{CaseFilter, HistoryEntry};
 use std::pin::Pin;
@@ -93,7 +94,8 @@ fn journal_events(
     reader: Option<Outsider<'_>>,
     language: Language,
 ) -> impl Iterator<Item = v1::JournalEvent> {
-    (0_u32..).zip(&entry.events).map(move |(number, event)| {
+    let is_shown = |(_, event): &(u32, &AnyEvent)| !matches!(event, AnyEvent::Case(own) if own.is_queueing());
+    (0_u32..).zip(&entry.events).filter(is_shown).map(move |(number, event)| {
         let given = super::describe_for(reader.as_ref(), event, language);
         v1::JournalEvent {
             index: entry.index,

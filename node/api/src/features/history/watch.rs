@@ -221,8 +221,11 @@ impl Watch {
             return Ok(());
         };
         self.last_change = Some(Instant::now());
-        let count = commit.events.len();
-        for (number, event) in commit.events.iter().enumerate() {
+        let is_shown =
+            |(_, event): &(usize, &AnyEvent)| !matches!(event, AnyEvent::Case(own) if own.is_queueing());
+        let shown = Vec::from_iter(commit.events.iter().enumerate().filter(is_shown));
+        let count = shown.last().map_or(0, |(number, _)| number + 1);
+        for (number, event) in shown {
             state = state_after(event).unwrap_or(state);
             if !is_visible(event, visibility) {
                 continue;

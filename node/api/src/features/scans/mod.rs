@@ -167,6 +167,11 @@ async fn add_scan(call: WriteCall, message: v1::AddScanRequest) -> Result<v1::Ad
 async fn arrange_scan(call: WriteCall, message: v1::ArrangeScanRequest) -> Result<v1::ArrangeScanResponse> {
     let revision = Some(message.revision).filter(|revision| *revision != 0);
     let target = ScanTarget { revision, ..ScanTarget::of(&message.case_id, message.document)? };
+    if let Some(reason) = &message.discard_reason {
+        let (revision, meta) =
+            call.change_scan(target, Action::Discard { reason: okno_domain::typed::line(reason) }).await?;
+        return Ok(v1::ArrangeScanResponse { meta, revision });
+    }
     at_most("pages", message.pages.len(), PAGES_MAX)?;
     at_most("without", message.without.len(), FILES_MAX)?;
     let page = |(at, page): (usize, &v1::ScanPage)| {

@@ -65,6 +65,7 @@ pub async fn list_work(call: ReadCall, message: v1::ListWorkRequest) -> Result<v
         size: if message.counts_only { 0 } else { page.size },
         now_ms: call.platform.now_ms(),
         indexed,
+        has_queues: world.directory.cases_level() >= level::TASKS,
         rows_max: if filter.has_finished() || !indexed { ROWS_MAX } else { usize::MAX },
     };
     let found = call.blocking_read(|| call.query.snapshot()?.work_list(request))?;
@@ -114,6 +115,7 @@ fn filter_from(backend: &Backend, given: &v1::WorkFilter) -> Result<Filter> {
         service: Some(typed::code(&given.service)).filter(|code| !code.is_empty()),
         officers: given.officers.iter().map(|id| person_id(backend, id)).collect(),
         urgency: from_wire("filter.urgency", given.urgency)?,
+        queue: from_wire("filter.queue", given.queue)?,
         opened_from: date_opt("filter.opened_from", &given.opened_from)?,
         opened_to: date_opt("filter.opened_to", &given.opened_to)?,
         ..Filter::default()

@@ -2,6 +2,7 @@
 
 pub(crate) mod convert;
 mod list;
+mod queues;
 
 use super::cases::convert::summary;
 use crate::{
@@ -25,7 +26,12 @@ const UNREAD_MAX: usize = 20;
 
 /// Registers the handlers of `okno.v1.WorkService`.
 pub fn routes(routes: &mut Routes) {
-    routes.offline().unary(list::list_work).unary(list_comments).unary(list_unread_comments);
+    routes
+        .offline()
+        .unary(list::list_work)
+        .unary(queues::count_work)
+        .unary(list_comments)
+        .unary(list_unread_comments);
     routes.online().write(assign_case).write(add_comment).write(mark_comment_read);
 }
 

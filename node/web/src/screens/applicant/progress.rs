@@ -6,6 +6,7 @@ use super::{
 };
 use crate::{
     prelude::*,
+    screens::cases::tasks,
     service_search::icon,
     ui::{hours, site::telephone},
 };
@@ -62,7 +63,7 @@ fn page(l: Language, asked: &ReceiptForm, progress: &v1::GetProgressResponse, do
 pub fn case_state(l: Language, progress: &v1::GetProgressResponse) -> Html {
     let (status, state) = (StatusText::of_case(l, progress), progress.state());
     html! {
-        section.state data-state=(state.as_str_name()) {
+        section.state data-state=(state.as_str_name()) data-refused[progress.outcome() == v1::CaseOutcome::Refusal] {
             h1 { (status.title) }
             p { (status.text) }
             @if state == CaseState::ReadyForIssue && !progress.keep_until.is_empty() {
@@ -72,62 +73,34 @@ pub fn case_state(l: Language, progress: &v1::GetProgressResponse) -> Html {
                 p { (l.t("Приостановлено до ", "Suspended until ")) strong { (time::day(&progress.suspended_until)) } }
             }
             @if status.waiting { @if let Some(deadline) = &progress.deadline { (due(l, deadline, progress.term_unverified)) } }
-            (crate::screens::cases::papers::whereabouts(l, progress.obligations.as_ref()))
-            @let owed = obligations(l, progress);
-            // The usual advice while waiting is to do nothing.
-            @let next = if status.waiting && !owed.is_empty() && !progress.returned { "" } else { status.next };
-            @if !next.is_empty() || !owed.is_empty() {
+            (tasks::whereabouts(l, progress.obligations.as_ref()))
+            @let advice = advice(l, progress, status.otherwise);
+            @if !advice.is_empty() {
                 h2 { (l.t("Что делать дальше", "What to do next")) }
-                @for line in owed.iter().map(String::as_str).chain([next]).filter(|line| !line.is_empty()) { p.next { (line) } }
+                @for line in advice { p.next { (line) } }
             }
         }
     }
 }
 
-/// Says what the parties owe and are owed.
-fn obligations(l: Language, progress: &v1::GetProgressResponse) -> Vec<String> {
-    let (owed, state) = (progress.obligations.clone().unwrap_or_default(), progress.state());
-    let is_ready = state == CaseState::ReadyForIssue;
-    let is_owed_here = matches!(state, CaseState::Issued | CaseState::Withdrawn | CaseState::Archived)
-        && owed.papers.iter().any(|one| one.due && one.holder() == v1::PaperHolder::Centre);
-    let bring = l.t("Принесите в офис до", "Bring to the office by");
-    let refund =
-        l.t("В офисе можно подать заявление о возврате", "At the office you may apply for a refund of");
-    let lines = [
-        (
-            !owed.documents_due.is_empty(),
-            format!("{bring} {}: {}.", time::day(&owed.documents_due), labels::missing(l, &owed).join("; ")),
-        ),
-        (
-            owed.unpaid_kopecks > 0 && !is_ready,
-            format!(
-                "{} {}",
-                l.t("По нашим сведениям, осталось заплатить", "By our records, the sum still due is"),
-                labels::roubles(owed.unpaid_kopecks)
-            ),
-        ),
-        (
-            owed.refundable_kopecks > 0 && !progress.annulled,
-            format!("{refund} {}", labels::roubles(owed.refundable_kopecks)),
-        ),
-        (
-            owed.copies_left > 0,
-            format!(
-                "{} {}.",
-                l.t(
-                    "Каждый участник получает свой экземпляр. Осталось выдать:",
-                    "Each party collects its own copy. Copies left:"
-                ),
-                owed.copies_left
-            ),
-        ),
-        (
-            is_owed_here,
-            l.t("Заберите свои документы в офисе.", "Collect your papers at the office.").to_owned(),
-        ),
-        (owed.in_person && is_ready, crate::screens::rules::in_person(l).to_owned()),
-    ];
-    lines.into_iter().filter(|(holds, _)| *holds).map(|(_, line)| line).collect()
+/// Returns the applicant's tasks, with who may collect. `otherwise` is said if they have none.
+fn advice(l: Language, progress: &v1::GetProgressResponse, otherwise: &str) -> Vec<String> {
+    let owed = progress.obligations.clone().unwrap_or_default();
+    let mut lines = Vec::from_iter(tasks::advice(l, Some(&owed)).into_iter().map(str::to_owned));
+    if lines.is_empty() && !otherwise.is_empty() {
+        lines.push(otherwise.to_owned());
+    }
+    if owed.copies_left > 0 {
+        let text = l.t(
+            "Каждый участник получает свой экземпляр. Осталось выдать:",
+            "Each party collects its own copy. Copies left:",
+        );
+        lines.push(format!("{text} {}.", owed.copies_left));
+    }
+    if owed.in_person && owed.tasks.iter().any(|task| task.papers.contains(&0)) {
+        lines.push(crate::screens::rules::in_person(l).to_owned());
+    }
+    lines
 }
 
 /// Renders the date of the result in the words of the receipt (`libs/templates/templates/receipt.html`).

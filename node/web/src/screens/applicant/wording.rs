@@ -7,8 +7,8 @@ use okno_client::v1::{CaseOutcome, CaseState, PaperHolder, Route};
 pub struct StatusText {
     pub title: &'static str,
     pub text: &'static str,
-    /// The instruction that tells the applicant what to do next, or empty if there is none.
-    pub next: &'static str,
+    /// What the applicant reads if the case has no task for them. It may be empty.
+    pub otherwise: &'static str,
     /// True if the authority's answer is still pending and its deadline is running.
     pub waiting: bool,
 }
@@ -30,7 +30,7 @@ impl StatusText {
         let usual = Self::of(l, progress.state(), progress.outcome());
         let owed = progress.obligations.clone().unwrap_or_default();
         let result = owed.papers.iter().find(|one| one.document == 0).map(v1::Paper::holder);
-        let (title, text, next) = match progress.state() {
+        let (title, text, otherwise) = match progress.state() {
             _ if progress.annulled => (
                 l.t("Дело аннулировано", "The case was annulled"),
                 l.t("Оно было заведено по ошибке.", "It was entered by mistake."),
@@ -51,10 +51,6 @@ impl StatusText {
                     l.t("Документы не забрали вовремя", "The documents were not collected in time"),
                     l.t("Срок хранения в офисе прошёл.", "The office's storage term has ended."),
                     match holder {
-                        PaperHolder::Centre => l.t(
-                            "Документы сейчас в офисе: приходите за ними.",
-                            "The documents are in the office now: come for them.",
-                        ),
                         PaperHolder::Authority if owed.recalled => l.t(
                             "Подождите, пока здесь не будет написано, что они в МФЦ.",
                             "Wait until it says here that they are in the centre.",
@@ -77,16 +73,13 @@ impl StatusText {
                 l.t("Вы получили обратно не все документы.", "You have not got all your papers back."),
                 "",
             ),
-            CaseState::Suspended if !owed.needed.is_empty() => {
-                (usual.title, usual.text, l.t("Сделайте то, что названо выше.", "Do what is named above."))
-            }
             CaseState::Accepted if progress.returned => (
                 l.t("Документы вернули на исправление", "Your documents came back for correction"),
                 l.t(
-                    "Мы исправим их и снова отправим в ведомство.",
-                    "We will correct them and send them to the authority again.",
+                    "После исправления мы снова отправим их в ведомство.",
+                    "Once they are corrected, we will send them to the authority again.",
                 ),
-                ask,
+                nothing,
             ),
             CaseState::Accepted if centre => (
                 usual.title,
@@ -101,7 +94,7 @@ impl StatusText {
                 (l.t("Решение принято", "The decision is made"), usual.text, nothing)
             }
             CaseState::Refused if centre => {
-                (l.t("В услуге отказано", "The service was refused"), usual.text, usual.next)
+                (l.t("В услуге отказано", "The service was refused"), usual.text, usual.otherwise)
             }
             CaseState::ReadyForIssue if centre && progress.outcome() == CaseOutcome::Refusal => (
                 usual.title,
@@ -109,7 +102,7 @@ impl StatusText {
                     "В письме написано, почему отказано и как это обжаловать.",
                     "The letter says why, and how to appeal.",
                 ),
-                usual.next,
+                usual.otherwise,
             ),
             CaseState::AtAuthority if by_authority => (
                 usual.title,
@@ -145,13 +138,13 @@ impl StatusText {
             ),
             _ => return None,
         };
-        Some(Self { title, text, next, ..usual })
+        Some(Self { title, text, otherwise, ..usual })
     }
 
     fn of(l: Language, state: CaseState, outcome: CaseOutcome) -> Self {
         let nothing = l.t("Пока от вас ничего не требуется.", "You need not do anything.");
         let refusal = outcome == CaseOutcome::Refusal;
-        let (title, text, next) = match state {
+        let (title, text, otherwise) = match state {
             CaseState::Draft | CaseState::Unspecified => (
                 l.t("Приём ещё не закончен", "Your documents are still being taken in"),
                 l.t("Специалист оформляет ваши документы.", "An officer is working on your documents."),
@@ -186,14 +179,8 @@ impl StatusText {
             ),
             CaseState::Suspended => (
                 l.t("Рассмотрение приостановлено", "Your case has been suspended"),
-                l.t(
-                    "Срок будет продлён.",
-                    "The answer will come later than promised.",
-                ),
-                l.t(
-                    "Пожалуйста, позвоните или зайдите в офис: мы подскажем, что нужно сделать.",
-                    "Call or visit the office: they will tell you what to do.",
-                ),
+                l.t("Срок будет продлён.", "The answer will come later than promised."),
+                nothing,
             ),
             CaseState::ResultReceived => (
                 l.t("Ответ пришёл", "The answer has come"),
@@ -220,10 +207,7 @@ impl StatusText {
                     "Ведомство отказало. В письме написано, почему и как это обжаловать.",
                     "The authority has refused. The letter says why, and how to appeal.",
                 ),
-                l.t(
-                    "Приходите за письмом. Возьмите расписку и паспорт. Если паспорта нет, возьмите документ, который его заменяет.",
-                    "Come for the letter. Bring the receipt, and your passport or the document that replaces it.",
-                ),
+                "",
             ),
             CaseState::ReadyForIssue => (
                 l.t("Можно забирать", "Ready to collect"),
@@ -231,7 +215,7 @@ impl StatusText {
                     "Ваши документы готовы и ждут вас в офисе.",
                     "Your documents are ready and wait for you at the office.",
                 ),
-                l.t("Возьмите расписку и паспорт. Если паспорта нет, возьмите документ, который его заменяет.", "Bring the receipt, and your passport or the document that replaces it."),
+                "",
             ),
             CaseState::Issued => (
                 l.t("Вы всё получили", "You have received everything"),
@@ -267,7 +251,7 @@ impl StatusText {
             ),
         };
         let waiting = matches!(state, CaseState::Accepted | CaseState::Interagency | CaseState::AtAuthority);
-        Self { title, text, next, waiting }
+        Self { title, text, otherwise, waiting }
     }
 }
 
@@ -331,7 +315,7 @@ mod tests {
         assert!(status(Route::Authority, CaseState::ResultReceived).is_none());
         assert!(
             status(Route::IssuedByAuthority, CaseState::ResultReceived)
-                .is_some_and(|one| one.next.contains("в ведомство"))
+                .is_some_and(|one| one.otherwise.contains("в ведомство"))
         );
         assert!(
             status(Route::Centre, CaseState::Accepted)

@@ -172,5 +172,5 @@ async fn save(
         reason: posted.get("reason").to_owned(),
     };
     signed.call(request).await?;
-    Ok(Redirect::to(&format!("/cases/{id}")).into_response())
+    Ok(Redirect::to(&super::saved(&id)).into_response())
 }

@@ -251,7 +251,7 @@ async fn save(
     Ok(super::remarks::then(
         &signed,
         &warnings,
-        &format!("/cases/{id}{}", if is_doubted { "/applicants" } else { "" }),
+        &if is_doubted { format!("/cases/{id}/applicants") } else { super::saved(&id) },
     ))
 }
 

@@ -67,7 +67,7 @@ fn payment_form(
                 (request())
                 input type="hidden" name="replaces" value=(payment.reference);
                 @if n == 0 { (terms) }
-                (input(if is_further { "further_reference" } else { "reference" }, l.t("УИН или номер квитанции", "УИН or number of the receipt"), &payment.reference, ""))
+                (input(if is_further { "further_reference" } else { "reference" }, l.t("УИН или номер квитанции", "Payment id (UIN) or receipt number"), &payment.reference, ""))
                 (input(if is_further { "further_paid" } else { "paid" }, l.t("Уплачено за это дело, руб.", "Paid for this case, roubles"), &sum(payment.paid_kopecks), ""))
                 @if signed.has_level(LEDGERS_LEVEL) {
                     (input("total", l.t("Весь платёж, руб.", "The whole payment, roubles"), &sum(payment.total_kopecks), l.t("Только если он общий для нескольких дел", "Only if several cases share it")))
@@ -230,7 +230,7 @@ impl Payment {
             ("", "") => Ok(0),
             ("", _) => Err(wrong(
                 "reference",
-                l.t("Впишите УИН или номер квитанции", "Type the УИН or the number of the receipt"),
+                l.t("Впишите УИН или номер квитанции", "Enter the payment id (UIN) or the receipt number"),
             )),
             (_, paid) => okno_application::kopecks(paid).ok_or_else(|| {
                 wrong("paid", l.t("Впишите сумму, например 350,50", "Type the sum, such as 350.50"))

@@ -295,7 +295,7 @@ pub fn list_unavailable(l: Language, error: &PageError) -> Html {
 pub const fn search_label(l: Language) -> &'static str {
     l.t(
         "Номер дела или объекта, СНИЛС, ИНН, паспорт, телефон или фамилия",
-        "Number of the case or object, СНИЛС, ИНН, passport, telephone or last name",
+        "Case or object number, SNILS, INN, passport, telephone or last name",
     )
 }
 

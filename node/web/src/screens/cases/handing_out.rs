@@ -16,7 +16,10 @@ use crate::{
     prelude::*,
     screens::{
         prints,
-        reception::{batch, people::written_phone},
+        reception::{
+            batch,
+            people::{self, written_phone},
+        },
         region, rules, scans,
     },
 };
@@ -122,7 +125,11 @@ async fn table(signed: &SignedIn, cases: &[CaseSummary]) -> PageResult<Html> {
                 @let first = case.applicants.first();
                 @let telephone = first.into_iter().flat_map(|one| recipients(l, one)).map(|comer| comer.phone).find(|phone| !phone.is_empty());
                 tr {
-                    th scope="row" { (first.map(|one| title(l, one)).unwrap_or_default()) }
+                    th scope="row" { (first.map(|one| title(l, one)).unwrap_or_default())
+                        @let born = first.map(people::write).map(|party| party.get("birth_date").to_owned()).unwrap_or_default();
+                        @if !born.is_empty() { br; small.date { (born) } }
+                        @if case.outcome() == CaseOutcome::Refusal { " " (Tag::Late.of(l.t("отказ", "refused"))) }
+                    }
                     td.phone { @if let Some(number) = telephone { a href=(format!("tel:{number}")) { (written_phone(&number)) } } }
                     td { (titles.service(&case.service)) @if !case.object.is_empty() { br; small { (case.object) } } }
                     td.phone { a href=(format!("/cases/{}", case.case_id)) { (labels::number(&case.number)) } }
@@ -307,6 +314,7 @@ async fn issue(signed: SignedIn, Path(id): Path<String>, Form(form): Form<HandOu
         returned: form.others.get("rest").map(|rest| v1::ReturnedPapers {
             documents: papers::ticked(form.others.keys()),
             rest_kept: rest == "kept",
+            rest_awaited: rest == "awaited",
         }),
         needed: String::new(),
     };
@@ -339,14 +347,17 @@ fn originals(signed: &SignedIn, case: &v1::Case, batch: &[CaseSummary]) -> Html 
     let is_last = case.parties.iter().filter(|party| party.received_by.is_empty()).count() <= 1;
     let rest = [
         ("owed", l.t("Остаются в МФЦ, вернём позже", "They stay in the centre for now")),
+        ("awaited", l.t("Ещё в ведомстве, вернём позже", "They are still with the authority")),
         ("kept", l.t("Ведомство оставило их у себя", "The authority has kept them")),
     ];
+    let rest =
+        rest.into_iter().filter(|(way, _)| *way != "awaited" || signed.has_level(crate::visit::TASKS_LEVEL));
     html! {
         @if !all.is_empty() && signed.has_level(crate::visit::LEDGERS_LEVEL) {
             fieldset #originals {
                 legend { (l.t("Какие оригиналы возвращаете", "The originals that you give back")) }
                 (papers::boxes(case, all.into_iter(), |_| is_last))
-                (choice("rest", l.t("Неотмеченные", "The others"), "owed", rest))
+                (choice("rest", l.t("Где оригиналы, которые сейчас не возвращаете", "Where the originals are that you do not give back now"), "owed", rest))
             }
         } @else if signed.has_level(crate::visit::LEDGERS_LEVEL) && !batch.is_empty() {
             input type="hidden" name="rest" value="owed";

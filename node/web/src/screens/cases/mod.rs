@@ -17,12 +17,15 @@ pub mod list;
 mod page;
 pub mod papers;
 mod parties;
+mod progress;
 mod recipient;
 mod remarks;
 pub mod results;
 mod step_forms;
 mod steps;
 mod summary;
+mod task_pages;
+pub mod tasks;
 
 pub use page::title;
 
@@ -34,6 +37,7 @@ pub fn routes() -> Pages {
         .merge(list::routes())
         .merge(page::routes())
         .merge(steps::routes())
+        .merge(task_pages::routes())
         .merge(documents::routes())
         .merge(correct::routes())
         .merge(answers::routes())
@@ -49,6 +53,11 @@ pub fn routes() -> Pages {
 pub async fn case(signed: &SignedIn, id: &str) -> PageResult<v1::Case> {
     let answer = signed.call(v1::GetCaseRequest { case_id: id.to_owned(), ..Default::default() }).await?;
     Ok(answer.case.unwrap_or_default())
+}
+
+/// Returns the address of a case's page that confirms a saved change.
+fn saved(id: &str) -> String {
+    format!("/cases/{id}?saved=true")
 }
 
 /// Takes a step with all that it means for other cases. A node of the previous release can take it only for one case.

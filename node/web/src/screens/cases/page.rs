@@ -49,7 +49,14 @@ async fn name_outsiders(
     }
 }
 
-async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
+#[derive(Deserialize, Default)]
+#[serde(default)]
+struct Arrival {
+    /// True after a change that the page would not make obvious.
+    saved: bool,
+}
+
+async fn show(signed: SignedIn, Path(id): Path<String>, Query(arrival): Query<Arrival>) -> PageResult<Html> {
     // The director reads every case and takes no step.
     let editable = !signed.is(Role::Director);
     let l = signed.l;
@@ -79,9 +86,14 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
     let offices = crate::screens::directory::all_offices(&signed)
         .await
         .unwrap_or_else(|_| signed.me.works_in[..].into());
+    let next =
+        steps::next_task(&signed, &case, &catalogue.service).filter(|_| editable).map(|(task, _)| task);
+    let tag = Tag::for_case(case.state(), case.outcome() == CaseOutcome::Refusal, case.returned.is_some());
     let content = html! {
-        h1 { (title) " " span.state data-state=(i32::from(case.state())) { (state) } }
+        h1 { (title) " " span class={ "state " (tag.class()) } data-state=(i32::from(case.state())) { (state) } }
         p.subject { (if case.service_name.is_empty() { &case.service } else { &case.service_name }) }
+        (super::progress::line(l, &case))
+        @if arrival.saved { (note(l, true, l.t("Изменения сохранены", "Your changes are saved"))) }
         (warnings(&signed, &case, offset))
         div.case {
             div.overview {
@@ -93,7 +105,7 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
                     }
                 }
                 (parties::summary(l, &case, &catalogue, time::today(offset), editable))
-                (super::summary::section(l, &case, &offices))
+                (super::summary::section(l, &case, next, &offices, &time::today(offset).to_string()))
             }
             (tabs(l.t("Разделы дела", "Parts of the case"), &panels.tabs))
         }
@@ -191,7 +203,8 @@ async fn working_panels(
     let next = html! {
         (steps::section(signed, case, catalogue, &related_actions(l, case)))
         (awaited_result) (no_scans) (no_prints) (asked.unloaded)
-        @if asked.are_needed() { p.note.unprinted { a href="#asks" { (l.t("Нужно запросить сведения", "Data must be requested")) } } }
+        @let needed = Vec::from_iter(asked.needed_beyond(super::tasks::of(case)));
+        @if !needed.is_empty() { p.note.unprinted { a href="#asks" { (l.t("Нужно запросить сведения: ", "Data must be requested: ")) (needed.join("; ")) } } }
         // The review of an electronic application belongs beside its acceptance.
         @if draft { (handover) }
     };
@@ -251,22 +264,12 @@ fn receipts(l: Language, case: &v1::Case) -> Html {
     }
 }
 
-/// Renders the warnings at the top of the page, such as a block or expired periods.
+/// Renders the warnings at the top of the page, such as a block. What the case needs is among its tasks.
 fn warnings(signed: &SignedIn, case: &v1::Case, offset: i32) -> Html {
-    let (l, mut owed) = (signed.l, case.obligations.clone().unwrap_or_default());
-    owed.awaited_requests.retain(|code| owed.unsendable_requests.iter().all(|kind| kind.code != *code));
-    let today = time::today(offset).to_string();
+    let (l, today) = (signed.l, time::today(offset).to_string());
     html! {
-        @if let Some(returned) = &case.returned { (note(l, false, &format!("{} {}", l.t("Ведомство вернуло дело на исправление:", "The authority returned the case for correction:"), returned.reason))) }
         @if case.blocked { (note(l, false, l.t("Данные блокированы по обращению человека. Можно только исправить сведения о заявителе или отозвать заявление", "A person's request blocks this case. You can only correct the applicant's details or withdraw the application"))) }
         @if case.consent_withdrawn { (note(l, false, l.t("Согласие на обработку данных отозвано: уведомления по прежним адресам не отправляются", "Consent to processing was withdrawn: no notice goes to the earlier addresses"))) }
-        @if case.suspension_over { (note(l, false, l.t("Срок приостановления истёк: возобновите дело или внесите отказ", "The suspension is over: resume the case or enter the refusal"))) }
-        @if case.ledger.as_ref().is_some_and(|ledger| ledger.answers_outdated) { (note(l, false, l.t("Участник сменился, а в заявлении остались прежние ответы. Проверьте и сохраните их заново: до этого дело не уйдёт в ведомство", "A party has changed, and the application still has the earlier answers. The case stays here until you save them again"))) }
-        @if case.ledger.as_ref().is_some_and(|ledger| !ledger.disputes.is_empty()) { (note(l, false, l.t("Платёж записан и в другом деле, поэтому не зачтён. Разберите его на вкладке «Пошлина»", "Another case has the same payment, so it does not count. Settle it on the Fee tab"))) }
-        @if case.storage_over { (note(l, false, l.t("Срок хранения результата истёк", "The result was kept for its term"))) }
-        @if !owed.awaited_requests.is_empty() && !case.blocked {
-            p.note { (l.t("Нужен ответ на запрос: ", "A request must be answered: ")) @for kind in &owed.awaited_requests { a href={ "/cases/" (case.case_id) "/ask/" (kind) "/0" } { (kind) } " " } }
-        }
         (super::results::unsendable(signed, case))
         @if case.documents.iter().any(|one| one.unnamed) && super::documents::accepts_documents(case.state()) { (note(l, false, l.t("В деле есть файл результата, который не относится к решению. Если его нужно выдать, отметьте его на вкладке «Документы»", "The case has a result file that is not part of the decision. To hand it out, tick it on the Documents tab"))) }
         @if case.annulled && !case.blocked {
@@ -291,9 +294,10 @@ fn facts(
     let provisional = deadline.is_some_and(|deadline| !deadline.provisional.is_empty());
     let name = |id: &str| people.get(id).cloned().unwrap_or_else(|| id.to_owned());
     let refusal = case.outcome() == CaseOutcome::Refusal;
+    let is_open = documents::accepts_documents(case.state());
     html! {
         dl {
-            @if let Some(deadline) = deadline {
+            @if let Some(deadline) = deadline.filter(|_| is_open) {
                 dt { (l.t("Готово до", "Due")) }
                 dd #due {
                     strong { (due(l, case.state(), Some(deadline), &today)) }
@@ -305,7 +309,7 @@ fn facts(
                 dt { (l.t("Передать до", "Pass on by")) }
                 dd #transfer-due { (time::day(&case.transfer_due)) @if case.transfer_due < today { " " (Tag::Late.of(l.t("просрочено", "overdue"))) } }
             }
-            @if let Some(deadline) = &case.authority_deadline {
+            @if let Some(deadline) = case.authority_deadline.as_ref().filter(|_| is_open) {
                 dt { (if labels::centre_decides(case.route()) { l.t("Решить до", "Decide by") } else { l.t("У ведомства до", "Decision due") }) } dd { (time::day(&deadline.date)) }
             }
             @if let Some(pause) = &case.suspension {

@@ -101,6 +101,56 @@ fn move_form(l: Language, case: &v1::Case, owed: &v1::Obligations, seen: u32) ->
     }
 }
 
+/// Renders the form that does a task of sending or returning papers.
+pub fn task_form(l: Language, case: &v1::Case, task: &v1::CaseTask) -> Html {
+    let papers = case
+        .obligations
+        .iter()
+        .flat_map(|owed| &owed.papers)
+        .filter(|one| task.papers.contains(&one.document));
+    let is_return = task.kind() == v1::CaseTaskKind::Return;
+    let (to, taker) = match is_return {
+        true => (
+            PaperHolder::Recipient,
+            l.t("Кто получил и по какому документу", "Who takes them, and on which document"),
+        ),
+        false => {
+            (PaperHolder::Authority, l.t("Кто принял для ведомства", "Who takes them for the authority"))
+        }
+    };
+    html! {
+        form method="post" action={ "/cases/" (case.case_id) "/papers" } data-steps {
+            (request())
+            input type="hidden" name="seen" value=(case.ledger.as_ref().map_or(0, |ledger| ledger.moves));
+            input type="hidden" name="holder" value=(to.as_str_name());
+            (boxes(case, papers, |_| true))
+            (field(Field { name: "taker", label: taker, required: is_return, focus: true, ..Field::default() }))
+            button #confirm data-next { (l.t("Записать и напечатать акт", "Record and print the act")) }
+        }
+    }
+}
+
+/// Renders the originals that a scan has just recorded as arrived, with a form for those that have not come.
+pub fn not_arrived_form(signed: &SignedIn, case: &v1::Case) -> Html {
+    let (l, papers) = (signed.l, case.obligations.iter().flat_map(|owed| &owed.papers));
+    let originals =
+        Vec::from_iter(papers.filter(|one| one.document > 0 && one.holder() == PaperHolder::Centre));
+    html! { @if !originals.is_empty() && signed.has_level(LEDGERS_LEVEL) {
+        form #arrived.panel method="post" action={ "/cases/" (case.case_id) "/papers" } {
+            (request())
+            input type="hidden" name="seen" value=(case.ledger.as_ref().map_or(0, |ledger| ledger.moves));
+            input type="hidden" name="holder" value=(PaperHolder::Authority.as_str_name());
+            input type="hidden" name="taker" value="Не поступили вместе с делом";
+            input type="hidden" name="back" value="transfers";
+            fieldset {
+                legend { (l.t("В папке должны быть эти оригиналы. Если какого-то нет, отметьте его", "The folder should have these originals. Tick any that is not there")) }
+                (boxes(case, originals.into_iter(), |_| false))
+            }
+            button.small { (l.t("Остались в ведомстве", "They are still with the authority")) }
+        }
+    } }
+}
+
 /// Renders the panel of a case's page.
 pub fn section(signed: &SignedIn, case: &v1::Case) -> Html {
     let (l, Some(owed), Some(ledger)) = (signed.l, &case.obligations, &case.ledger) else { return html! {} };
@@ -205,6 +255,10 @@ async fn record(signed: SignedIn, Path(id): Path<String>, form: Posted) -> PageR
             seen_moves: form.text("seen").parse().ok(),
         })
         .await?;
+    // Nobody signs for papers that have not come.
+    if form.text("back") == "transfers" {
+        return Ok(Redirect::to("/transfers?awaited=true"));
+    }
     Ok(Redirect::to(&format!("/cases/{id}/papers/act")))
 }
 

@@ -100,20 +100,6 @@ pub async fn name_ticked(
     Ok(())
 }
 
-/// Withholds the result files of a refused case, for a form that has no boxes. They were attached earlier, and may grant the service.
-pub async fn withhold_all(
-    signed: &SignedIn,
-    case: &v1::Case,
-    meta: Option<v1::RequestMeta>,
-) -> PageResult<()> {
-    if is_possible(signed, case) && case.documents.iter().any(|one| one.kind == RESULT && !one.superseded) {
-        signed
-            .call(v1::NameResultRequest { meta, case_id: case.case_id.clone(), documents: Vec::new() })
-            .await?;
-    }
-    Ok(())
-}
-
 async fn name(signed: SignedIn, Path(id): Path<String>, RawForm(body): RawForm) -> PageResult<Redirect> {
     let posted: Vec<(String, String)> = serde_urlencoded::from_bytes(&body).unwrap_or_default();
     name_ticked(&signed, &id, forms::meta(Fields::read(&body).get("request"), 0), &posted).await?;

@@ -11,6 +11,7 @@ use super::{
     page::title,
     people,
     step_forms::{self, Fields},
+    tasks::{self, Action},
 };
 use crate::{
     prelude::*,
@@ -18,7 +19,7 @@ use crate::{
     visit::LEDGERS_LEVEL,
 };
 use axum::extract::RawForm;
-use okno_client::v1::Route;
+use okno_client::v1::{CaseTaskKind, Route};
 
 pub fn routes() -> Pages {
     Pages::new().route("/cases/{id}/steps/{step}", CLERKS, get_post(confirm, advance)).route(
@@ -28,8 +29,8 @@ pub fn routes() -> Pages {
     )
 }
 
-/// The steps that move a case forward. The first one that is possible is the usual one.
-const FORWARD: [&str; 10] = [
+/// The steps in the order of the list of other actions.
+const STEPS: [&str; 17] = [
     "complete-on-the-spot",
     "register-result",
     "accept",
@@ -40,10 +41,6 @@ const FORWARD: [&str; 10] = [
     "make-ready",
     "issue",
     "archive",
-];
-
-/// The steps that are never the usual one, even if nothing else is possible.
-const EXCEPTIONAL: [&str; 7] = [
     "receive-refusal",
     "return-for-correction",
     "request-interagency",
@@ -56,7 +53,7 @@ const EXCEPTIONAL: [&str; 7] = [
 /// The page's name for a request inside the centre. The cluster counts it as `request-interagency`.
 const INTERNAL: &str = "request-internal";
 
-/// Returns the steps that the route allows and that make sense for this case, the usual one first.
+/// Returns the steps that the route allows and that make sense for this case.
 fn offered(case: &v1::Case, service: &v1::Service) -> Vec<&'static str> {
     let useful = |step: &&str| match *step {
         step if case.blocked => step == "withdraw",
@@ -67,12 +64,7 @@ fn offered(case: &v1::Case, service: &v1::Service) -> Vec<&'static str> {
         "refuse-acceptance" => case.opened_by.as_ref().is_none_or(|by| by.kind == "operator"),
         _ => true,
     };
-    FORWARD
-        .into_iter()
-        .chain(EXCEPTIONAL)
-        .filter(|step| case.next_steps.iter().any(|next| next == step))
-        .filter(useful)
-        .collect()
+    STEPS.into_iter().filter(|step| case.next_steps.iter().any(|next| next == step)).filter(useful).collect()
 }
 
 /// Like [`offered`], without the steps that need papers from another office, and with
@@ -88,40 +80,68 @@ fn available(signed: &SignedIn, case: &v1::Case, service: &v1::Service) -> Vec<&
     steps
 }
 
-/// Renders the usual step as the page's only primary button. A list holds the other steps, followed by `more`.
-pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue, more: &Html) -> Html {
-    let (l, steps) = (signed.l, available(signed, case, &catalogue.service));
-    let usual = steps.first().filter(|step| FORWARD.contains(step));
-    let path = |step: &str| match is_handing_out(step, case) {
+/// Returns the link to a step's page.
+pub fn action(l: Language, case: &v1::Case, step: &str) -> Action {
+    let path = match is_handing_out(step, case) {
         true => format!("/handing-out/{}", case.case_id),
         false => format!("/cases/{}/steps/{step}", case.case_id),
     };
+    Action { label: step_label(l, case.route(), step), path }
+}
+
+/// Returns the first of the centre's tasks that this person can do, with its link.
+pub fn next_task<'a>(
+    signed: &SignedIn,
+    case: &'a v1::Case,
+    service: &v1::Service,
+) -> Option<(&'a v1::CaseTask, Action)> {
+    let steps = available(signed, case, service);
+    let mut own = tasks::of(case).iter().filter(|task| tasks::is_centres(task));
+    own.find_map(|task| Some((task, tasks::action(signed, case, task, &steps)?)))
+}
+
+/// Renders the next task with the page's only primary button. A list holds the other steps, followed by `more`.
+pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue, more: &Html) -> Html {
+    let (l, steps) = (signed.l, available(signed, case, &catalogue.service));
+    let today = time::today(super::offset(signed, &case.office)).to_string();
+    let next = next_task(signed, case, &catalogue.service);
+    // What somebody else must do has a plain button, because a clerk records it only once it has happened.
+    let mut awaited = tasks::of(case).iter().filter(|task| !tasks::is_centres(task));
+    let awaited = awaited.find_map(|task| tasks::action(signed, case, task, &steps));
+    let is_listed = |task: &v1::CaseTask, main: &Action| {
+        task.kind() == CaseTaskKind::Send && main.path.starts_with("/transfers")
+    };
+    let direct = next
+        .as_ref()
+        .filter(|(task, main)| is_listed(task, main))
+        .map(|(task, _)| action(l, case, &task.step));
+    let shown =
+        Vec::from_iter(next.iter().map(|(_, main)| main).chain(&direct).chain(&awaited).map(|one| &one.path));
     html! {
         section #steps.panel.unprinted {
             h2 { (l.t("Следующий шаг", "Next step")) }
             (complex::waiting_note(l, case))
-            @if case.awaits_paper {
-                p.note #awaits-paper role="status" {
-                    (l.t("Бумаги ещё в ведомстве. Когда они придут, ", "The papers are still with the authority. When they arrive, "))
-                    a href="/transfers" { (l.t("отметьте их возврат", "check them off")) }
-                }
-            }
-            @match usual {
-                // Papers usually go with a register, which needs the cluster.
-                Some(usual) if *usual == "send-to-authority" && !signed.visit.is_offline() => {
-                    a #next-step.button href="/transfers" { (l.t("Передать по реестру", "Send with a register")) }
-                    " "
-                    a #send-directly.button href=(path(usual)) { (step_label(l, case.route(), usual)) }
+            @match &next {
+                Some((task, main)) => {
+                    p #next-task.note[tasks::is_trouble(task)] { (tasks::line(l, task, &today)) }
+                    a #next-step.button href=(main.path) { (main.label) }
                 },
-                Some(usual) => a #next-step.button href=(path(usual)) { (step_label(l, case.route(), usual)) },
+                None if tasks::of(case).iter().any(tasks::is_centres) && case.location.is_some() => {
+                    p { a href="#tab-transfer" { (l.t("Узнать, где документы", "See where the papers are")) } }
+                },
                 None if case.waiting => {},
-                None if case.location.is_some() && !case.next_steps.is_empty() => p { a href="#tab-transfer" { (l.t("Узнать, где документы", "See where the papers are")) } },
+                // A node of a release lists no tasks.
+                None if tasks::of(case).is_empty() && !steps.is_empty() => {},
                 None => p { (l.t("Сейчас делать ничего не нужно.", "There is nothing to do now.")) },
             }
+            @if let Some(direct) = &direct { a #send-directly.button href=(direct.path) { (direct.label) } }
+            @if let Some(awaited) = &awaited { a #awaited-step.button href=(awaited.path) { (awaited.label) } }
             details.menu {
                 summary { (l.t("Другие действия", "Other actions")) }
                 div.ways {
-                    @for step in steps.iter().filter(|step| Some(*step) != usual) { a href=(path(step)) { (step_label(l, case.route(), step)) } }
+                    @for other in steps.iter().map(|step| action(l, case, step)).filter(|other| !shown.contains(&&other.path)) {
+                        a href=(other.path) { (other.label) }
+                    }
                     (more)
                 }
             }
@@ -186,10 +206,18 @@ fn consequence(l: Language, step: &str) -> &'static str {
             "Здесь записывают запрос, сделанный письмом или по телефону. Электронный запрос отправляют со вкладки «Запросы».",
             "This records a request made by letter or telephone. Electronic requests are sent from the tab “Requests”.",
         ),
+        "return-for-correction" => l.t("Заявитель прочтёт причину на своей странице.", "The applicant will read the reason on their page."),
         INTERNAL => l.t("Дело будет ждать ответа.", "The case will wait for the answer."),
         "interagency-answered" => l.t("Запрос будет закрыт.", "The request is closed."),
         _ => l.t("Заявитель увидит новое состояние дела.", "The applicant will see the new state of the case."),
     }
+}
+
+/// Returns the clerk's tasks that come before a step which moves the case on.
+fn skipped<'a>(case: &'a v1::Case, step: &'a str) -> impl Iterator<Item = &'a v1::CaseTask> {
+    let moves_on = ["send-to-authority", "receive-result", "archive"].contains(&step);
+    let own = tasks::of(case).iter().filter(move |task| moves_on && task.owner() == v1::CaseTaskOwner::Clerk);
+    own.take_while(move |task| task.step != step)
 }
 
 /// Shows which case a step concerns and what follows from it, with the step's fields.
@@ -221,6 +249,7 @@ async fn confirm(signed: SignedIn, Path((id, step)): Path<(String, String)>) -> 
             h2 { (title(l, &case)) " · " (parties.join(", ")) }
             p { (case.service_name) }
             p.note { (consequence(l, step)) }
+            @for task in skipped(&case, step) { p.note.skipped { strong { (l.t("Ещё не сделано. ", "Not done yet. ")) } (tasks::sentence(l, task)) } }
             @if step == "make-ready" && super::papers::is_result_away(case.obligations.as_ref()) {
                 p.note { (l.t("Подтверждайте, только когда документы поступили в МФЦ. Сейчас записано:", "Confirm only when the papers have arrived in the centre. The records say:")) }
                 (super::papers::whereabouts(l, case.obligations.as_ref()))
@@ -303,7 +332,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_usual_step_of_the_route_comes_first() {
+    fn a_step_is_named_in_the_words_of_its_route() {
         let first = |route: Route, steps: &[&str]| {
             let next_steps = steps.iter().map(|step| (*step).to_owned()).collect();
             let case = v1::Case { next_steps, ..Default::default() };

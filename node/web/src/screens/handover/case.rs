@@ -2,7 +2,11 @@
 //! the authority.
 
 use super::{inbox::documents_status, lacking, line_label};
-use crate::{prelude::*, screens::cases::offset, ui::parts::offline_section};
+use crate::{
+    prelude::*,
+    screens::cases::{self, offset},
+    ui::parts::offline_section,
+};
 use okno_client::v1::{
     CaseState,
     review_application_request::{AskForPapers, Refuse, Verdict},
@@ -34,7 +38,7 @@ pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Html {
     let set = signed.call(v1::GetDocumentSetRequest { case_id: case.case_id.clone(), read: None }).await;
     let l = signed.l;
     match set {
-        Ok(set) => set_panel(l, case, &set, signed.visit.is_offline()),
+        Ok(set) => set_panel(signed, case, &set),
         Err(error) if error.needs_link() && case.state() == CaseState::Accepted => {
             offline_section(l, "set", l.t("Комплект для ведомства", "Set for the authority"))
         }
@@ -71,7 +75,8 @@ fn application(signed: &SignedIn, case: &v1::Case) -> Html {
     }
 }
 
-fn set_panel(l: Language, case: &v1::Case, set: &v1::GetDocumentSetResponse, offline: bool) -> Html {
+fn set_panel(signed: &SignedIn, case: &v1::Case, set: &v1::GetDocumentSetResponse) -> Html {
+    let (l, offline) = (signed.l, signed.visit.is_offline());
     let free = case.state() == CaseState::Accepted
         && set.transfer_id.is_empty()
         && case.location.as_ref().is_none_or(|location| location.transfer_id.is_empty())
@@ -104,9 +109,12 @@ fn set_panel(l: Language, case: &v1::Case, set: &v1::GetDocumentSetResponse, off
                 @if !sending.is_empty() { p { (sending) } }
                 @if !free && !set.reason.is_empty() { p.lacking { (l.t("Комплект неполон: ", "Incomplete: ")) (set.reason) } }
                 @if free {
+                    @let before = cases::tasks::of(case).iter().filter(|task| task.owner() == v1::CaseTaskOwner::Clerk && cases::tasks::can_end(signed, task));
+                    @let before = Vec::from_iter(before.take_while(|task| task.step != "send-to-authority" && task.step != "receive-result"));
+                    @for task in &before { p.lacking { (l.t("Сначала: ", "First: ")) (cases::tasks::sentence(l, task)) } }
                     @if set.paper_gaps.is_empty() { p { (l.t("Все бумажные документы собраны.", "On paper it is complete.")) } } @else { p.lacking { (lacking(l, &set.paper_gaps)) } }
                     p.unprinted { a href="/transfers" { (l.t("К реестрам передачи", "To the transfer registers")) } }
-                    @if !set.asks.is_empty() {
+                    @if !set.asks.is_empty() && before.is_empty() {
                         details.unprinted {
                             summary { (l.t("Отправить в электронном виде", "Send electronically")) }
                             (action_form(&format!("/cases/{}/send-set", case.case_id), l.t("Отправить комплект", "Send the set"), "", "", html! {

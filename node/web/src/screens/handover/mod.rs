@@ -3,7 +3,7 @@
 //! `overview` lists waiting cases and unfinished transfer registers, `register` shows one register, `inbox`
 //! lists electronic applications, and `case` renders the related panels on a case's page.
 //! `offices` has what only registers between offices need, and `courier` the courier's pages. `undo` takes back a
-//! barcode scan, and `unlisted` takes the scan of a case that left on no register.
+//! barcode scan.
 
 pub mod case;
 mod courier;
@@ -12,9 +12,8 @@ mod offices;
 mod overview;
 mod register;
 mod undo;
-mod unlisted;
 
-use crate::prelude::*;
+use crate::{prelude::*, screens::cases};
 use axum::http::StatusCode;
 use okno_client::v1::{CaseOutcome, TransferLineState, TransferPurpose, TransferState};
 
@@ -39,6 +38,8 @@ struct ScanOutcome {
     ready: bool,
     /// The scan, if it can be taken back.
     undo: Option<undo::Scan>,
+    /// The form for the originals that have not come with the scanned case.
+    originals: Option<Html>,
 }
 
 impl ScanOutcome {
@@ -59,6 +60,7 @@ impl ScanOutcome {
     fn render(&self, l: Language) -> Html {
         html! { @if let Some((good, words)) = &self.note {
             div #said { (note(l, *good, words)) @if let Some(scan) = &self.undo { (scan.button(l)) } }
+            @if let Some(form) = &self.originals { (form) }
         } }
     }
 }
@@ -69,12 +71,12 @@ fn refusal_text(l: Language, error: &PageError) -> String {
         reason::CASE_ON_TRANSFER => {
             format!("{} {}", l.t("уже в реестре №", "already on register"), detail("transfer"))
         }
-        reason::CASE_NOT_ON_TRANSFER => format!(
+        reason::CASE_NOT_ON_TRANSFER if !error.details.contains_key("state") => format!(
             "{}. {}",
             error.text,
             l.t(
-                "Если оно пришло из ведомства, отметьте его на странице «Передача», а пришедшее без реестра — в самом деле",
-                "If it came from an authority, check it off on the page of transfers, or in the case if it has no register",
+                "Если оно пришло из ведомства, отметьте его на странице «Передача»",
+                "If it came from an authority, check it off on the page of transfers",
             )
         ),
         reason::SET_INCOMPLETE => l
@@ -147,33 +149,43 @@ async fn check_off(signed: &SignedIn, transfer_id: &str, back: ReturnForm) -> Pa
         reason: back.refusal.clone(),
         reference: back.reference.clone(),
         make_ready: ready,
+        without_register: true,
     };
-    let answer = signed.call(request).await;
-    if let Err(error) = &answer
-        && error.is(reason::CASE_NOT_ON_TRANSFER)
-        && let Some(id) = error.details.get("case_id")
-    {
-        return unlisted::check_off(signed, id, &back).await;
-    }
-    let undo =
-        answer.as_ref().ok().and_then(|answer| undo::Scan::of(signed, answer, transfer_id.is_empty(), ready));
-    let done = answer.map(|answer| {
-        let (transfer, line) = (answer.transfer.unwrap_or_default(), answer.line.unwrap_or_default());
-        format!(
-            "{}: {}. {} {}, {} {}",
-            labels::number(&line.case.clone().unwrap_or_default().number),
-            line_label(l, line.state()).to_lowercase(),
-            l.t("Реестр №", "Register"),
-            transfer.number,
-            if transfer.to_office.is_empty() {
-                l.t("осталось у ведомства:", "still out:")
-            } else {
-                l.t("ещё в пути:", "on the way:")
-            },
-            transfer.out,
-        )
-    });
-    Ok(ScanOutcome { ready, undo, ..ScanOutcome::of(l, &back.case, done)? })
+    let answer = match signed.call(request).await {
+        Ok(answer) => answer,
+        Err(error) => return Ok(ScanOutcome { ready, ..ScanOutcome::of(l, &back.case, Err(error))? }),
+    };
+    let listed = answer.line.as_ref().and_then(|line| line.case.as_ref());
+    let case = cases::case(signed, listed.map_or(&answer.case_id, |case| &case.case_id)).await?;
+    let number = labels::number(&case.number);
+    let (text, undo) = match answer.transfer.as_ref().zip(answer.line.as_ref()) {
+        Some((transfer, line)) => {
+            let rest = match transfer.to_office.is_empty() {
+                true => l.t("осталось у ведомства:", "still out:"),
+                false => l.t("ещё в пути:", "on the way:"),
+            };
+            let (state, register) = (line_label(l, line.state()).to_lowercase(), l.t("Реестр №", "Register"));
+            let text = format!("{number}: {state}. {register} {}, {rest} {}", transfer.number, transfer.out);
+            (text, undo::Scan::of(signed, &answer, transfer_id.is_empty(), ready))
+        }
+        None => {
+            let state = labels::case(l, case.state()).to_lowercase();
+            let text = match answer.decided {
+                true => format!(
+                    "{number}: {state}. {}",
+                    l.t("Дело пришло без реестра", "The case came on no register")
+                ),
+                false => format!(
+                    "{number}: {state}. {}",
+                    l.t("Документы теперь в МФЦ", "The papers are in the centre now")
+                ),
+            };
+            (text, undo::Scan::unlisted(signed, &case, answer.decided, ready))
+        }
+    };
+    let is_from_authority = answer.transfer.is_none_or(|transfer| transfer.to_office.is_empty());
+    let originals = is_from_authority.then(|| cases::papers::not_arrived_form(signed, &case));
+    Ok(ScanOutcome { note: Some((true, text)), ready, undo, originals })
 }
 
 fn title(l: Language, transfer: &v1::Transfer) -> String {
@@ -218,6 +230,16 @@ fn lacking(l: Language, gaps: &[v1::SetGap]) -> String {
         _ => gap.name.clone(),
     });
     format!("{} {}", l.t("Не хватает:", "Lacking:"), names.collect::<Vec<_>>().join("; "))
+}
+
+/// Renders what must be done before a set leaves.
+fn open_tasks(l: Language, tasks: &[v1::CaseTask]) -> Html {
+    html! { @for task in tasks { br; span.lacking { (cases::tasks::sentence(l, task)) } } }
+}
+
+/// Returns true if a case needs nothing before it goes on a register.
+fn is_complete(case: &v1::ReadyCase) -> bool {
+    case.gaps.is_empty() && case.tasks.is_empty()
 }
 
 fn case_link(case: &v1::CaseSummary) -> Html {

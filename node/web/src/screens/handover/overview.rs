@@ -48,8 +48,28 @@ pub async fn with_inherited(
     Ok(all)
 }
 
-async fn show(signed: SignedIn, Query(work): Query<papers::WorkPage>) -> PageResult<Html> {
-    render_at(&signed, &ScanOutcome::default(), &work.papers).await
+/// Why the clerk has come to the page.
+#[derive(Deserialize, Default)]
+#[serde(default)]
+struct Errand {
+    /// True if a case must leave. The scanner's field is then left out, because it records arrivals.
+    send: bool,
+    /// True after the clerk has said which originals have not come.
+    awaited: bool,
+}
+
+async fn show(
+    signed: SignedIn,
+    Query(work): Query<papers::WorkPage>,
+    Query(errand): Query<Errand>,
+) -> PageResult<Html> {
+    let text = signed.l.t(
+        "Записано: эти оригиналы ещё в ведомстве",
+        "Recorded: those originals are still with the authority",
+    );
+    let outcome =
+        ScanOutcome { note: errand.awaited.then(|| (true, text.to_owned())), ..ScanOutcome::default() };
+    render_at(&signed, &outcome, &work.papers, errand.send).await
 }
 
 async fn back(signed: SignedIn, Form(back): Form<ReturnForm>) -> PageResult<Html> {
@@ -74,10 +94,15 @@ pub async fn ready(
 }
 
 pub async fn render(signed: &SignedIn, outcome: &ScanOutcome) -> PageResult<Html> {
-    render_at(signed, outcome, "").await
+    render_at(signed, outcome, "", false).await
 }
 
-async fn render_at(signed: &SignedIn, outcome: &ScanOutcome, token: &str) -> PageResult<Html> {
+async fn render_at(
+    signed: &SignedIn,
+    outcome: &ScanOutcome,
+    token: &str,
+    is_sending: bool,
+) -> PageResult<Html> {
     let (l, office) = (signed.l, &signed.office()?.code);
     let request = unfinished(office);
     let (titles, names, listed) =
@@ -97,7 +122,8 @@ async fn render_at(signed: &SignedIn, outcome: &ScanOutcome, token: &str) -> Pag
     let content = html! {
         h1 { (heading) }
         (outcome.render(l))
-        (return_form(l, "/transfers", outcome))
+        @if is_sending { p { a href="/transfers" { (l.t("Отметить то, что пришло из ведомства", "Record what has come from an authority")) } } }
+        @else { (return_form(l, "/transfers", outcome)) }
         @if scanning { p { a href="/transfers" { (l.t("Что ждёт передачи", "What is ready to go")) } } } @else {
             section #sets {
                 h2 { (l.t("Ждут передачи", "Ready to go")) }
@@ -133,7 +159,7 @@ fn waiting(signed: &SignedIn, titles: &Titles, cases: &[v1::ReadyCase], under_wa
     for case in cases {
         let (all, incomplete) = by_authority.entry(&case.authority).or_default();
         *all += 1;
-        *incomplete += usize::from(!case.gaps.is_empty());
+        *incomplete += usize::from(!super::is_complete(case));
     }
     let open = |authority: &str| {
         let fits = |one: &&v1::Transfer| {

@@ -13,6 +13,7 @@ use crate::{
         names::{Names, named},
         region::{office_names, works_in},
     },
+    visit::TASKS_LEVEL,
 };
 use okno_client::v1::{TransferLineState, TransferPurpose, TransferState};
 
@@ -43,6 +44,7 @@ struct Fields {
     reason: String,
     given_by: String,
     taken_by: String,
+    left_behind: bool,
 }
 
 fn path(transfer: Option<v1::Transfer>) -> String {
@@ -72,7 +74,7 @@ pub async fn render(signed: &SignedIn, id: &str, outcome: &ScanOutcome) -> PageR
         true => ready(signed, &transfer.office, "", TransferPurpose::Sets).await?,
         false => Vec::new(),
     };
-    accepted.iter_mut().for_each(|one| one.gaps.clear());
+    accepted.iter_mut().for_each(|one| (one.gaps, one.tasks) = Default::default());
     let heading = title(l, &transfer);
     let content = html! {
         h1 { (heading) " " span.state #transfer-state { (state_label(l, transfer.state())) } }
@@ -85,7 +87,7 @@ pub async fn render(signed: &SignedIn, id: &str, outcome: &ScanOutcome) -> PageR
                 @if open {
                     form #add.panel.unprinted method="post" action=(format!("{here}/add")) {
                         (request())
-                        div.scanner { (scanner_field(l)) button { (l.t("Внести", "Add")) } }
+                        div.scanner { (scanner_field(l)) button.second[transfer.cases > 0] { (l.t("Внести", "Add")) } }
                     }
                 }
                 @if transfer.state() == TransferState::HandedOver {
@@ -132,6 +134,7 @@ fn lines(signed: &SignedIn, transfer: &v1::Transfer, titles: &Titles, here: &str
                             td {
                                 (case.applicant) br; small { (titles.service(&case.service)) }
                                 @if !line.reason.is_empty() { br; span.lacking { (l.t("Комплект неполон: ", "Incomplete: ")) (line.reason) } }
+                                (super::open_tasks(l, &line.tasks))
                             }
                             @if open {
                                 td.actions { (action_form(&format!("{here}/remove"), l.t("Убрать", "Take off"), "", "small", html! { input type="hidden" name="case" value=(case.case_id); })) }
@@ -156,6 +159,15 @@ fn lines(signed: &SignedIn, transfer: &v1::Transfer, titles: &Titles, here: &str
                                         }
                                         _ => small { (time::moment(line.since.as_ref(), offset)) },
                                     }
+                                    @if line.state() == TransferLineState::Out && case.state() == v1::CaseState::AtAuthority && signed.has_level(TASKS_LEVEL) {
+                                        details.unprinted {
+                                            summary { (l.t("Папка осталась в МФЦ?", "Left behind?")) }
+                                            (action_form(&format!("{here}/remove"), l.t("Отменить передачу этого дела", "Take this case back"), "", "small", html! {
+                                                input type="hidden" name="case" value=(case.case_id);
+                                                input type="hidden" name="left_behind" value="true";
+                                            }))
+                                        }
+                                    }
                                 }
                             }
                         }
@@ -168,7 +180,7 @@ fn lines(signed: &SignedIn, transfer: &v1::Transfer, titles: &Titles, here: &str
 
 fn offers(l: Language, id: &str, offered: &[v1::ReadyCase], titles: &Titles, here: &str) -> Html {
     let offered = &offered[..offered.len().min(OFFERED_MAX)];
-    let complete = offered.iter().filter(|one| one.gaps.is_empty()).filter_map(|one| one.case.as_ref());
+    let complete = offered.iter().filter(|one| super::is_complete(one)).filter_map(|one| one.case.as_ref());
     let complete: Vec<_> = complete.map(|case| case.case_id.as_str()).collect();
     html! {
         section.unprinted id=(id) {
@@ -187,13 +199,14 @@ fn offers(l: Language, id: &str, offered: &[v1::ReadyCase], titles: &Titles, her
                         td {
                             (case.applicant) br; small { (titles.service(&case.service)) }
                             @if !one.gaps.is_empty() { br; span.lacking { (lacking(l, &one.gaps)) } }
+                            (super::open_tasks(l, &one.tasks))
                         }
-                        td.actions { (action_form(&format!("{here}/add"), l.t("Внести", "Add"), "", "small", html! {
+                        td.actions { @if one.tasks.is_empty() { (action_form(&format!("{here}/add"), l.t("Внести", "Add"), "", "small", html! {
                             input type="hidden" name="case" value=(case.case_id);
                             @if !one.gaps.is_empty() {
                                 (field(Field { id: &format!("reason-{}", case.case_id), name: "reason", label: l.t("Почему без них", "Why without"), required: true, ..Field::default() }))
                             }
-                        })) }
+                        })) } }
                     }
                 } }
             }
@@ -204,6 +217,9 @@ fn offers(l: Language, id: &str, offered: &[v1::ReadyCase], titles: &Titles, her
 fn to_hand_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Html {
     let l = signed.l;
     let printed = transfer.print.is_some();
+    let unready = Vec::from_iter(
+        transfer.lines.iter().filter(|line| !line.tasks.is_empty()).filter_map(|line| line.case.as_ref()),
+    );
     let taker = match transfer.purpose() {
         TransferPurpose::Office => l.t("Курьер", "Courier"),
         _ => l.t("Кто принял в ведомстве", "Taken for the authority by"),
@@ -211,16 +227,19 @@ fn to_hand_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Html 
     html! {
         section #hand-over.panel.unprinted {
             h2 { (l.t("Печать и подписи", "Printing and signing")) }
+            @for case in &unready {
+                p.note.unready { (l.t("После внесения в реестр у дела появилась задача. Выполните её или уберите дело: ", "This case has got a task since it was listed. Do it, or take the case off: ")) (case_link(case)) }
+            }
             @if transfer.cases == 0 { p { (l.t("Внесите дела, затем напечатайте реестр.", "Add cases, then print the register.")) } } @else {
                 @if !printed { p { (l.t("Напечатайте реестр и подпишите его вместе с тем, кто забирает документы. Если дела в нём изменятся, печатать надо заново.", "Print the register, and sign it together with whoever takes the paper. If its cases change, it is printed anew.")) } }
-                (action_form(&format!("{here}/print"), if printed { l.t("Напечатать заново", "Print anew") } else { l.t("Напечатать реестр", "Print the register") }, "", if printed { "small" } else { "" }, html! {}))
+                (action_form(&format!("{here}/print"), if printed { l.t("Напечатать заново", "Print anew") } else { l.t("Напечатать реестр", "Print the register") }, "", if printed || !unready.is_empty() { "small" } else { "" }, html! {}))
             }
             @if printed {
                 form method="post" action=(format!("{here}/hand-over")) data-steps {
                     (request())
                     (field(Field { name: "given_by", label: l.t("Кто передал", "Given by"), value: &signed.me.name, required: true, ..Field::default() }))
                     (field(Field { name: "taken_by", label: taker, required: true, ..Field::default() }))
-                    button { (l.t("Отметить передачу", "Record the handover")) }
+                    button.second[!unready.is_empty()] { (l.t("Отметить передачу", "Record the handover")) }
                 }
             }
             details.discard {
@@ -263,6 +282,7 @@ async fn add_case(signed: &SignedIn, id: &str, fields: &Fields, n: u32, case: &s
         transfer_id: id.to_owned(),
         case: case.to_owned(),
         reason: fields.reason.clone(),
+        check_tasks: true,
     };
     let line = signed.call(request).await?.line.unwrap_or_default();
     let number = labels::number(&line.case.clone().unwrap_or_default().number);
@@ -302,8 +322,14 @@ async fn remove(
     Form(fields): Form<Fields>,
 ) -> PageResult<Redirect> {
     let meta = forms::meta(&fields.request, 0);
-    let answer =
-        signed.call(v1::RemoveFromTransferRequest { meta, transfer_id: id, case: fields.case }).await?;
+    let answer = signed
+        .call(v1::RemoveFromTransferRequest {
+            meta,
+            transfer_id: id,
+            case: fields.case,
+            left_behind: fields.left_behind,
+        })
+        .await?;
     Ok(Redirect::to(&path(answer.transfer)))
 }
 

@@ -52,9 +52,17 @@ impl Scan {
         Some(Self { request: String::new(), case_id, transfer_id, arrival, overview, ready })
     }
 
-    /// Describes the scan of a case that left on no register.
-    pub fn unlisted(case_id: &str, arrival: bool, ready: bool) -> Self {
-        Self { case_id: case_id.to_owned(), arrival, overview: true, ready, ..Self::default() }
+    /// Describes the scan of a case that no register has awaited, if it changed what the applicant sees.
+    pub fn unlisted(signed: &SignedIn, case: &v1::Case, decided: bool, ready: bool) -> Option<Self> {
+        let is_made_ready = ready && case.state() == CaseState::ReadyForIssue;
+        let scan = Self {
+            case_id: case.case_id.clone(),
+            arrival: !decided,
+            overview: true,
+            ready,
+            ..Self::default()
+        };
+        (signed.has_editions() && (decided || is_made_ready)).then_some(scan)
     }
 
     pub fn button(&self, l: Language) -> Html {

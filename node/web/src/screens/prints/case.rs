@@ -141,6 +141,7 @@ pub fn section(
                         th scope="row" { (one.number) }
                         td {
                             (name(l, &one.form))
+                            @if one.outdated { " " (Tag::Soon.of(l.t("устарело: сведения исправлены", "outdated: the data was corrected"))) }
                             @if !one.filled_blank.is_empty() {
                                 @let pdf = v1::FileRef { id: one.filled_blank.clone(), name: format!("{}.pdf", name(l, &one.form)), ..Default::default() };
                                 " " small { (l.t("бланк ведомства", "official blank")) " " (one.version) ", " a href=(files::link(&pdf)) download { "PDF" } }
@@ -176,6 +177,7 @@ pub fn section(
                         (request())
                         (choice("print", l.t("Какой бланк", "Which form"), "", titles.iter().map(|(number, title)| (number.as_str(), title.as_str()))))
                         (files::field("signed", l.t("Скан", "Scan"), files::SHEETS, true))
+                        p { small { (l.t("Приложенный файл нельзя убрать, а сканы исправленного заявления уйдут в ведомство. Если ошиблись файлом, составьте бланк заново и приложите к нему верный скан.", "An added file cannot be removed, and the scans of a corrected application go to the authority. After a wrong file, create the form again and add the right scan to it.")) } }
                         button { (l.t("Приложить к бланку", "Add to the form")) }
                     }
                 }

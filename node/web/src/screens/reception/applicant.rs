@@ -382,7 +382,7 @@ pub async fn next(mut reception: Reception, Form(form): Form<StepForm>) -> PageR
         if !(prefill(&reception, Area::Region, REPRESENTATIVE, &mut fields).await? || applicant) {
             return Err(crate::error::PageError::new(reception.l, reception.l.t(
                 "Ни в одном офисе такого заявителя нет. Проверьте номер документа, СНИЛС или ИНН либо заполните поля сами.",
-                "No office knows this applicant. Check the document's number, СНИЛС or ИНН, or fill in the fields.",
+                "No office knows this applicant. Check the document's number, SNILS or INN, or fill in the fields.",
             )));
         }
         true

@@ -190,6 +190,13 @@ pub fn read_one(
     for (_, name, text) in checks.into_iter().filter(|(fails, ..)| *fails) {
         errors.entry(name.to_owned()).or_insert_with(|| text.to_owned());
     }
+    for fact in facts(party, today).unknown_facts(service.rules.iter().flat_map(|rule| &rule.when)) {
+        let text = l.t(
+            "Для этой услуги нужно: от этого зависят документы или пошлина",
+            "This service needs it: the documents or the fee depend on it",
+        );
+        errors.entry(fact.field().to_owned()).or_insert_with(|| text.to_owned());
+    }
     if let Ok(applicant) = &applicant {
         errors.extend(repeated_numbers(l, applicant, earlier, today));
     }

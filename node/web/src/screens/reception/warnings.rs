@@ -30,7 +30,7 @@ impl Warnings {
             all.extend(own.into_iter().map(|warning| format!("{name}{warning}")));
             let text = l.t(
                 "Этот СНИЛС в прошлом деле записан за другим человеком:",
-                "An earlier case has this СНИЛС under another name:",
+                "An earlier case has this SNILS under another name:",
             );
             all.extend(other_owner(reception, &party).await?.map(|owner| format!("{name}{text} {owner}.")));
         }

@@ -23,8 +23,14 @@ fn is_needed(proposal: &v1::RequestProposal) -> bool {
 }
 
 impl Requests {
-    pub fn are_needed(&self) -> bool {
-        self.proposed.proposals.iter().any(is_needed)
+    /// Returns the titles of the requests that the service recommends, apart from those that are tasks of the case.
+    pub fn needed_beyond(&self, tasks: &[v1::CaseTask]) -> std::collections::BTreeSet<&str> {
+        let kinds =
+            self.proposed.proposals.iter().filter(|one| is_needed(one)).filter_map(|one| one.kind.as_ref());
+        kinds
+            .filter(|kind| tasks.iter().all(|task| task.subject != kind.code))
+            .map(|kind| kind.title.as_str())
+            .collect()
     }
 
     /// Returns true if this section displays the interagency request with this number.

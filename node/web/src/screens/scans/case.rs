@@ -24,6 +24,9 @@ const WHOLE: &str = "whole";
 /// The maximum number of attempts to save a change that conflicts with colleagues' changes.
 const TRIES_MAX: usize = 5;
 
+/// The field that says why a frozen scan is discarded.
+const DISCARD: &str = "discard";
+
 pub fn routes() -> Pages {
     Pages::new()
         .route("/cases/{id}/scans/{document}", CLERKS, get(show))
@@ -128,6 +131,17 @@ async fn show(
             (note(l, false, l.t("Скан из приёма не удалось приложить: он слишком велик или загружен больше недели назад. Дело открыто, но ещё не принято. Загрузите скан заново и примите документы на странице дела.", "The reception's scan could not be attached: it is too large, or was uploaded more than a week ago. The case is opened and not accepted yet. Upload the scan again and accept the case on its page.")))
         }
         @if scan.fixed { p { (l.t("Дело пошло дальше с этим сканом: его страницы больше не меняются.", "The case has gone on with this scan: its pages change no more.")) } }
+        @if scan.fixed && document.added_by.as_ref().is_some_and(|by| by.kind == "operator") && case.obligations.as_ref().is_some_and(|owed| owed.correctable) && signed.has_level(crate::visit::TASKS_LEVEL) {
+            details #discard.panel {
+                summary { (l.t("Заменить скан", "Replace the scan")) }
+                form method="post" action=(action) enctype="multipart/form-data" {
+                    (request())
+                    input type="hidden" name="revision" value=(scan.revision);
+                    (field(Field { name: DISCARD, label: l.t("Что не так с этим сканом", "What is wrong with this scan"), required: true, ..Field::default() }))
+                    button.second { (l.t("Удалить его и отсканировать заново", "Delete it and scan again")) }
+                }
+            }
+        }
         @if editor.open && scanner::of(&signed).is_some() { (scanner::options(&signed, &id)) p { (scanner::case::button(&signed, &id, number, "")) } }
         (editor.show())
         section #scan-whole.panel data-uploaded {
@@ -187,6 +201,7 @@ pub async fn store(signed: &SignedIn, case: &str, before: &Scan, after: &Scan) -
             pages: after.pages.clone(),
             more: only(after, before).iter().map(named).collect(),
             without: only(before, after).into_iter().map(|file| file.id).collect(),
+            discard_reason: None,
         };
         signed.call(request).await?;
     }
@@ -226,6 +241,18 @@ fn back(case: &str, document: u32, at: &str) -> Response {
 }
 
 async fn change(Path((id, document)): Path<(String, u32)>, form: UploadForm) -> PageResult {
+    if !form.text(DISCARD).is_empty() {
+        let request = v1::ArrangeScanRequest {
+            meta: forms::meta(form.text("request"), 0),
+            case_id: id.clone(),
+            document,
+            revision: form.text("revision").parse().unwrap_or_default(),
+            discard_reason: Some(form.text(DISCARD).to_owned()),
+            ..Default::default()
+        };
+        form.signed.call(request).await?;
+        return Ok(back(&id, document, ""));
+    }
     let change = Edit::of(&form)?;
     edit(&form.signed, &id, document, &change).await?;
     Ok(back(&id, document, &change.button(&form)))

@@ -1,6 +1,6 @@
 //! The filter of the case list: its address, its form, and the request that it stands for.
 
-use super::team::Team;
+use super::{queues, team::Team};
 use crate::prelude::*;
 use okno_client::v1::{CaseState, WorkOrder, WorkUrgency};
 use serde::Serialize;
@@ -39,6 +39,8 @@ pub struct Filter {
     pub officer: String,
     /// `overdue`, `due`, `transfer` or empty.
     pub urgency: String,
+    /// A name from [`queues::LISTED`], or empty.
+    pub queue: String,
     pub from: String,
     pub to: String,
     /// `oldest`, `deadline`, or empty for the newest first.
@@ -103,6 +105,10 @@ impl Filter {
             urgency: urgency.into(),
             opened_from,
             opened_to,
+            queue: queues::LISTED
+                .iter()
+                .find(|(_, name)| *name == self.queue)
+                .map_or(0, |(queue, _)| (*queue).into()),
         };
         Ok(v1::ListWorkRequest { filter: Some(filter), order: order.into(), page_size, ..Default::default() })
     }
@@ -139,13 +145,15 @@ impl Filter {
                 (choice("officer", l.t("Ведёт", "Officer"), &self.officer, officers))
                 (choice("urgency", l.t("Срок", "Due"), &self.urgency, urgencies))
                 div.field { button.second { (l.t("Показать", "Show")) } " " a href="/cases" { (l.t("Сбросить", "Reset")) } }
-                details open[[&self.service, &self.from, &self.to].iter().any(|text| !text.is_empty())] {
+                details open[[&self.service, &self.from, &self.to, &self.queue].iter().any(|text| !text.is_empty())] {
                     summary { (l.t("Услуга, даты, порядок", "Service, dates, order")) }
                     div.row {
                         (text("service", l.t("Услуга: слова из названия", "Service: words of its name"), &self.service))
                         input type="hidden" name="chosen" value=(self.chosen);
                         (text("from", l.t("Дата обращения: с", "Opened from"), &self.from))
                         (text("to", l.t("Дата обращения: по", "Opened until"), &self.to))
+                        @let listed = queues::LISTED.map(|(queue, name)| (name, queues::label(l, queue)));
+                        (choice("queue", l.t("Что сделать", "What to do"), &self.queue, [("", l.t("Неважно", "Anything"))].into_iter().chain(listed)))
                         (choice("order", l.t("Порядок", "Order"), &self.order, orders))
                     }
                 }

@@ -1,6 +1,6 @@
 //! The pages with which staff share the work on cases (R-C13).
 //!
-//! - `today`: the first page of an officer and of a head.
+//! - `today`: the first page of an officer and of a head. `queues`: the queues that it and the menu count.
 //! - `filter`: the form and the address of a filtered list. `list`: that list. `table`: any table of cases.
 //! - `assign`: assignment by a head. `comments`: comments on a case.
 //! - `team`: an office's people and their absences.
@@ -9,12 +9,14 @@ mod assign;
 mod comments;
 mod filter;
 mod list;
+mod queues;
 mod table;
 mod team;
 mod today;
 
 pub use filter::Filter;
 pub use list::{filtered, offices};
+pub use queues::Counts;
 pub use table::CaseTable;
 pub use today::reminder;
 

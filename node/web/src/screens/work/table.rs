@@ -4,7 +4,7 @@ use super::{assign, is_finished};
 use crate::{
     prelude::*,
     screens::{
-        cases::list::due,
+        cases::{list::due, tasks},
         names::{Names, named},
     },
 };
@@ -73,7 +73,11 @@ impl CaseTable<'_> {
             }
             @let service = named(self.services, &case.service);
             td title=(service) { span.clipped { (service) } }
-            td { (Tag::for_case(case.state()).of(labels::listed(l, case))) }
+            td {
+                (Tag::for_case(case.state(), case.refused, case.returned).of(labels::listed(l, case)))
+                @let mut own = case.obligations.iter().flat_map(|owed| &owed.tasks).filter(|task| tasks::is_centres(task));
+                @if let Some(tag) = own.next().and_then(|task| tasks::tag(l, task)) { " " (tag) }
+            }
             td {
                 @match self.people.get(&case.officer) {
                     Some(name) => (name),

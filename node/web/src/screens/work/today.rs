@@ -3,10 +3,10 @@
 //! An officer sees their own cases and those of the colleagues for whom they substitute. A head sees the office's.
 //! At a window the first page is the queue, with a [`reminder`] that leads here.
 
-use super::{CaseTable, Filter, comments, filter::NOBODY, list::count, team::Team};
+use super::{CaseTable, Counts, Filter, comments, filter::NOBODY, list::count, queues, team::Team};
 use crate::{prelude::*, screens::names};
 use futures::future::try_join_all;
-use okno_client::v1::{CaseState, WorkOrder, WorkUrgency};
+use okno_client::v1::{WorkOrder, WorkUrgency};
 use std::collections::BTreeSet;
 
 /// The number of cases in a section. The table of workloads leads to the rest.
@@ -56,29 +56,14 @@ pub async fn show(signed: SignedIn) -> PageResult<Html> {
     let team = Team::load(&signed, &office.code).await?;
     let all = duties(&signed, &office.code, &team);
     let urgent = |urgency: WorkUrgency| v1::WorkFilter { urgency: urgency.into(), ..all.clone() };
-    let in_states = |states: &[CaseState]| v1::WorkFilter {
-        states: states.iter().copied().map(i32::from).collect(),
-        ..all.clone()
-    };
-    let sections = [
+    let counted = Counts::load(&signed).await?;
+    let mut sections = vec![
         ("transfer", l.t("Пора передать в ведомство", "Due to be passed on"), urgent(WorkUrgency::Transfer)),
         ("due", l.t("Срок сегодня или прошёл", "Due today or overdue"), urgent(WorkUrgency::Due)),
-        (
-            "results",
-            l.t("Подготовить к выдаче", "To prepare for handing out"),
-            in_states(&[CaseState::ResultReceived, CaseState::Refused]),
-        ),
-        (
-            "accepted",
-            l.t("Приняты и ждут следующего шага", "Accepted and awaiting the next step"),
-            in_states(&[CaseState::Accepted]),
-        ),
-        (
-            "drafts",
-            l.t("Заявления, которые ещё не приняты", "Applications not yet accepted"),
-            in_states(&[CaseState::Draft]),
-        ),
     ];
+    for (queue, id) in queues::LISTED.into_iter().filter(|(queue, _)| counted.may_list(*queue)) {
+        sections.push((id, queues::label(l, queue), v1::WorkFilter { queue: queue.into(), ..all.clone() }));
+    }
     let calls: Vec<_> = sections
         .iter()
         .map(|(_, _, filter)| {
@@ -94,10 +79,6 @@ pub async fn show(signed: SignedIn) -> PageResult<Html> {
     )?;
     drop_repeats(&mut lists);
     let others = other_work(&signed, &office.code).await;
-    let of_office = match all.officers.is_empty() {
-        true => loads.clone(),
-        false => counts(&signed, v1::WorkFilter { officers: Vec::new(), ..all.clone() }).await?,
-    };
     let people = team.names();
     let table = CaseTable {
         l,
@@ -112,7 +93,7 @@ pub async fn show(signed: SignedIn) -> PageResult<Html> {
         @for absence in team.covered_by(&signed.me.id) {
             p.note { (l.t("Вы замещаете коллегу по ", "You substitute until ")) (time::day(&absence.last_day)) ": " (absence.person_name) }
         }
-        (queues(l, &of_office))
+        (counted.links(l))
         (others)
         (crate::screens::desk::bookings::hindered_note(&signed, &office.code).await)
         (comments::unread(&signed, &unread, office.utc_offset_minutes))
@@ -131,20 +112,6 @@ pub async fn show(signed: SignedIn) -> PageResult<Html> {
         }
     };
     Ok(page::full(&signed, title, content))
-}
-
-/// Renders the office's queues of work in the order in which a case passes them. Each leads to its list.
-fn queues(l: Language, counts: &v1::WorkCounts) -> Html {
-    use CaseState::{
-        Accepted, AtAuthority, Draft, Interagency, ReadyForIssue, Refused, ResultReceived, Suspended,
-    };
-    html! { nav #queues aria-label=(l.t("Дела офиса", "The office's cases")) {
-        @for state in [Draft, Accepted, Interagency, AtAuthority, Suspended, ResultReceived, Refused, ReadyForIssue] {
-            @let cases = counts.states.iter().find(|one| one.state() == state).map_or(0, |one| one.cases);
-            @let filter = Filter { state: i32::from(state).to_string(), order: "deadline".to_owned(), ..Filter::default() };
-            a href=(filter.address()) { strong { (count(l, counts, cases)) } " " (labels::case(l, state)) }
-        }
-    } }
 }
 
 /// Leaves each case only in the first section that lists it.

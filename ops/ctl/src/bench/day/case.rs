@@ -96,7 +96,7 @@ impl Day {
             transfer_id: transfer_id.clone(),
             case: id.clone(),
             reason: "Пробное дело".into(),
-            meta: None,
+            ..Default::default()
         })
         .await?;
         self.call(v1::PrintTransferRequest { meta: None, transfer_id: transfer_id.clone() }).await?;

@@ -174,6 +174,7 @@ async fn list(session: &Session, args: ListArgs) -> Result<(), Failure> {
         urgency: urgency.unwrap_or_default().into(),
         opened_from: args.from.unwrap_or_default(),
         opened_to: args.to.unwrap_or_default(),
+        ..Default::default()
     };
     let request = v1::ListWorkRequest {
         read: session.read(),

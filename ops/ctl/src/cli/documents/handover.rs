@@ -209,10 +209,10 @@ pub async fn transfer(session: &Session, command: TransferCommand) -> Result<(),
             told!(v1::OpenTransferRequest { meta, office, authority, purpose, to_office });
         }
         TransferCommand::Add { transfer, case, reason } => {
-            told!(v1::AddToTransferRequest { meta, transfer_id: transfer, case, reason });
+            told!(v1::AddToTransferRequest { meta, transfer_id: transfer, case, reason, check_tasks: false });
         }
         TransferCommand::Remove { transfer, case } => {
-            told!(v1::RemoveFromTransferRequest { meta, transfer_id: transfer, case });
+            told!(v1::RemoveFromTransferRequest { meta, transfer_id: transfer, case, left_behind: false });
         }
         TransferCommand::Print { transfer } => {
             told!(v1::PrintTransferRequest { meta, transfer_id: transfer })
@@ -235,6 +235,7 @@ pub async fn transfer(session: &Session, command: TransferCommand) -> Result<(),
                 reason: refusal.unwrap_or_default(),
                 reference,
                 make_ready: ready,
+                without_register: false,
             });
         }
         TransferCommand::Receive { transfer: transfer_id, case, ready: make_ready } => {

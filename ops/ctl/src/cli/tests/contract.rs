@@ -132,6 +132,8 @@ const LINES: &[(&str, &str)] = &[
     ("LedgerService/ReturnResult", "call LedgerService/ReturnResult"),
     ("LedgerService/TakeStep", "call LedgerService/TakeStep"),
     ("LedgerService/CorrectBatch", "call LedgerService/CorrectBatch"),
+    ("LedgerService/CloseCaseTask", "call LedgerService/CloseCaseTask"),
+    ("WorkService/CountWork", "call WorkService/CountWork"),
     ("LedgerService/ListPaperWork", "call LedgerService/ListPaperWork"),
     ("CorrectionService/RevokeStep", "case revoke CASE --reason Ошибка"),
     ("CorrectionService/AnnulCase", "case annul CASE --reason Ошибка"),

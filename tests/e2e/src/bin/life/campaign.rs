@@ -87,12 +87,13 @@ pub async fn scripts(centre: &mut Centre, scripts: &[(&str, Vec<Step>)]) -> bool
     verdicts.iter().all(|(_, problems)| problems.is_empty())
 }
 
-pub async fn walks(centre: &mut Centre, seeds: Range<u64>) -> bool {
+/// Runs walks. Those that `follow` the button stop at a random point, and must then bring their cases to an end.
+pub async fn walks(centre: &mut Centre, seeds: Range<u64>, follow: bool) -> bool {
     let (began, mut steps, mut holds) = (Instant::now(), 0, true);
     let mut met = BTreeMap::<String, Vec<u64>>::new();
     for seed in seeds.clone() {
         centre.reset().await;
-        let walk = walker::walk(centre, seed).await;
+        let walk = walker::walk(centre, seed, follow).await;
         steps += walk.steps.len();
         let path = save(&walk, &seed.to_string());
         for failure in new_failures(&walk).into_iter().filter(|failure| !met.contains_key(failure)) {
@@ -102,8 +103,10 @@ pub async fn walks(centre: &mut Centre, seeds: Range<u64>) -> bool {
         walk.failures.into_keys().for_each(|failure| met.entry(failure).or_default().push(seed));
     }
     centre.kill().await;
-    centre.coverage.print();
-    let is_complete = goals::judge(&centre.coverage, seeds.count());
+    if !follow {
+        centre.coverage.print();
+    }
+    let is_complete = follow || goals::judge(&centre.coverage, seeds.count());
     for fault in known_faults("walker") {
         let seeds = Vec::from_iter(
             met.iter().filter(|(failure, _)| failure.contains(&fault.says)).flat_map(|(_, seeds)| seeds),

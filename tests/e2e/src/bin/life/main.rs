@@ -6,6 +6,7 @@ mod centre;
 mod channels;
 mod coverage;
 mod crawl;
+mod follow;
 mod goals;
 mod growth;
 mod offers;
@@ -25,8 +26,7 @@ use okno_drills::clock::{Clock, Library};
 use okno_e2e::{cluster::Cluster, process::Process};
 use std::process::{Command, ExitCode};
 
-const USAGE: &str =
-    "usage: life walk FIRST_SEED COUNT | replay FILE… | shrink FILE WORDS | known | work | year [sparse]";
+const USAGE: &str = "usage: life walk FIRST_SEED COUNT | follow FIRST_SEED COUNT | replay FILE… | shrink FILE WORDS | known | work | year [sparse]";
 /// Every run starts on this Tuesday morning, so that a script meets the same days off.
 const START: &str = "2026-12-15T10:00+07:00";
 
@@ -41,10 +41,10 @@ async fn main() -> ExitCode {
     let read = |file: &str| script::parse(&std::fs::read_to_string(file).expect(file));
     let open = async || Centre::open(Cluster::prepare(1)).await;
     let holds = match Vec::from_iter(arguments.iter().map(String::as_str))[..] {
-        ["walk", first, count]
+        [kind @ ("walk" | "follow"), first, count]
             if let (Ok(first), Ok(count @ 1..)) = (first.parse::<u64>(), count.parse::<u64>()) =>
         {
-            campaign::walks(&mut open().await, first..first + count).await
+            campaign::walks(&mut open().await, first..first + count, kind == "follow").await
         }
         ["replay", ref files @ ..] if !files.is_empty() => {
             let scripts = Vec::from_iter(files.iter().map(|file| (*file, read(file))));

@@ -5,7 +5,7 @@ use crate::{
     centre::{Centre, DAY},
     coverage::is_served,
     offers::Offer,
-    oracles::{markers::Markers, money::Ledger},
+    oracles::{duties::Duties, markers::Markers, money::Ledger},
     script::Step,
     typing::{ANY, Typist},
 };
@@ -38,6 +38,7 @@ pub struct Walk {
     pub changes: u32,
     pub markers: Markers,
     pub ledger: Ledger,
+    pub duties: Duties,
     /// The portal's last order.
     pub order: Option<v1::SubmitApplicationRequest>,
     /// The last code that came in a text message.
@@ -161,6 +162,8 @@ impl Walk {
                 centre.restart().await;
             }
             ("auditor", "verify") => self.verify_reports(centre).await,
+            ("auditor", "watch") => self.duties.is_following = true,
+            ("auditor", "ended") => self.check_ends(),
             ("auditor", "export") => self.export_cases(centre).await,
             ("auditor", "compare") => self.compare_views(centre).await?,
             _ => panic!("{step}: the verb is unknown, or lacks its argument"),

@@ -4,6 +4,7 @@
 use crate::{
     catalogue,
     centre::Centre,
+    follow,
     offers::Offer,
     portal,
     script::{self, Errand, Step},
@@ -71,7 +72,7 @@ struct Walker<'a> {
     errands: BTreeSet<&'static str>,
 }
 
-pub async fn walk(centre: &mut Centre, seed: u64) -> Walk {
+pub async fn walk(centre: &mut Centre, seed: u64, follow: bool) -> Walk {
     let starts =
         Vec::from_iter(script::journeys().map(|(name, _)| name).filter(|name| name.starts_with("start")));
     let start = starts[usize::try_from(seed).unwrap_or(0) % starts.len()];
@@ -84,7 +85,7 @@ pub async fn walk(centre: &mut Centre, seed: u64) -> Walk {
         errands: BTreeSet::new(),
     };
     if walker.walk.follow(walker.centre, &script::journey(start)).await {
-        let end = walker.walk.steps.len() + STEPS;
+        let end = walker.walk.steps.len() + if follow { walker.random.index(STEPS / 2) } else { STEPS };
         if let Some(last) = walker.walk.steps.last().cloned().filter(|_| walker.random.percent(50)) {
             walker.go_on(&last).await;
         }
@@ -93,6 +94,10 @@ pub async fn walk(centre: &mut Centre, seed: u64) -> Walk {
                 Some(errand) => walker.run(&errand).await,
                 None => walker.trip().await,
             }
+        }
+        if follow {
+            follow::finish(&mut walker.walk, walker.centre, &mut walker.random).await;
+            return walker.walk;
         }
         for step in script::journey("end") {
             walker.take(&step).await;

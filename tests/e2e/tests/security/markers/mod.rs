@@ -109,7 +109,9 @@ async fn outsiders_get_only_the_texts_that_are_meant_for_them() {
         ("security", "operator/security".to_owned()),
     ];
     let channels = BTreeMap::from(staff.map(|(name, identity)| (name, connect(&cluster, &identity))));
+    let scan = crate::documents::case_scans::upload(&cluster.officer(), "page.jpg").await;
     let mut variables = BTreeMap::from([
+        ("scan".to_owned(), json!({"id": scan.id, "name": scan.name})),
         ("office".to_owned(), json!(QUIET_OFFICE)),
         ("person".to_owned(), person("Посетителев")),
         ("renamed".to_owned(), person("Исправленцев")),

@@ -116,6 +116,7 @@ impl Values {
             "CorrectBatch.correction": {"case_id": id, "applicants": [person], "reason": "Проверка"},
             "MoveCase.draft_id": id, "MovePapers.papers": 999, "MovePapers.to": 1,
             "ReturnResult.term": {"days": 1, "kind": 1},
+            "CloseCaseTask.kind": "CASE_TASK_KIND_CALL", "ArrangeScan.discard_reason": null,
         });
         let groups = [privacy, ledgers, texts, words, scalars, messages, entries, reads, writes];
         Self(

@@ -1,6 +1,7 @@
 //! A case's scans, printed forms and signatures.
 
 pub mod amend;
+pub mod basis;
 pub mod printable;
 pub mod prints;
 pub mod scans;

@@ -4,7 +4,7 @@
 //! Invariants:
 //!
 //! - Files and pages can be changed only until the case's next step, so what was accepted or handed over
-//!   never changes.
+//!   never changes. Until the set leaves, an officer may still discard a wrong scan as a whole, with a reason.
 //! - A signature refers to the exact file that it signs, and is removed with that file.
 //! - The officer certifies a single file, [`Scan::whole`]. Changing the pages removes the certification.
 //! - A scan with a file that cannot be drawn is not certified, because nobody could compare that file with the paper.
@@ -13,7 +13,7 @@
 pub use crate::case::signatures::Check;
 use crate::{
     access::{self, stamp},
-    case::{Case, Event, Reply, Stamp, decide::done, get, put},
+    case::{Case, Event, Reply, Stamp, check, decide::done, get, ledger::Entry, put},
     entity::{Context, Decision, Refusal, Send},
     file::{self, FileId, FileRef, Media},
     refusal::{
@@ -21,6 +21,7 @@ use crate::{
         SCAN_INCOMPLETE, SCAN_MISSING, SCAN_NOT_WHOLE, SIGNATURE_EXPECTED, refuse,
     },
     since::Since,
+    validators::expect_text,
 };
 use serde::{Deserialize, Serialize};
 use std::{
@@ -110,6 +111,10 @@ pub enum Action {
     Certify {
         signs: FileId,
         signature: FileRef,
+    },
+    /// Removes all files, also from a scan that a step has frozen, so that the document can be scanned again.
+    Discard {
+        reason: String,
     },
 }
 
@@ -270,12 +275,12 @@ impl Case {
         !scan.files.is_empty() && scan.after_step != self.root.steps_last
     }
 
-    /// Authorises an external system's change. It may change only the documents that it added, and may not
-    /// certify.
+    /// Authorises an external system's change. It may change only the documents that it added, and may neither
+    /// certify nor discard.
     pub(crate) fn may_change_scan(&self, change: &Change, context: &Context<'_>) -> Result<(), Refusal> {
         let added_by = get(&self.documents, change.document).map(|document| &document.added_by);
-        let certifies = matches!(change.act, Action::Certify { .. });
-        if added_by == Some(&context.origin.principal) && !certifies {
+        let is_officers = matches!(change.act, Action::Certify { .. } | Action::Discard { .. });
+        if added_by == Some(&context.origin.principal) && !is_officers {
             Ok(())
         } else {
             Err(access::denied(context))
@@ -312,7 +317,10 @@ impl Case {
         if change.revision.is_some_and(|seen| seen != revision) {
             return Err(refuse(SCAN_CHANGED).with("revision", revision.to_string()));
         }
-        let fixed = self.is_frozen(&scan);
+        // A file that another system has delivered has no paper to scan again.
+        let has_paper = get(&self.documents, document).is_some_and(|one| one.added_by.kind == "operator");
+        let discards = has_paper && matches!(change.act, Action::Discard { .. });
+        let fixed = self.is_frozen(&scan) && !(discards && self.is_correctable());
         let what = act(&mut scan, change, &now, fixed)?;
         if scan.revision != revision {
             if fixed {
@@ -331,6 +339,9 @@ impl Case {
         decision.sends.extend(referenced.difference(&held).map(|id| file::held(*id, &self.root.office)));
         decision.sends.extend(held.difference(&referenced).map(|id| file::released(*id)));
         decision.events.push(Event::Scanned { what, scan: Arc::new(scan) });
+        if let Action::Discard { reason } = &change.act {
+            decision.events.push(Entry::ScanDiscarded { document, reason: reason.clone() }.into());
+        }
         Ok(decision)
     }
 
@@ -368,6 +379,11 @@ fn act(scan: &mut Scan, change: &Change, now: &Stamp, fixed: bool) -> Result<Cha
         Action::Add(more) => scan.add(more).map(|()| ChangeKind::Pages),
         Action::Arrange { pages, more, without } => {
             scan.arrange(pages, more, without).map(|()| ChangeKind::Pages)
+        }
+        Action::Discard { reason } => {
+            expect_text("reason", "Причина", reason, check::LINE_MAX)?;
+            let all = Vec::from_iter(scan.files.iter().map(|file| file.id));
+            scan.arrange(&[], &[], &all).map(|()| ChangeKind::Pages)
         }
         Action::Composed(file) => {
             // Retain the first composed file, because somebody may be signing it.

@@ -93,6 +93,8 @@ impl Case {
             && !self.is_at_authority()
             && !self.state().is_over()
             && !self.has_result()
+            && self.state() != State::Suspended
+            && self.ledger().former_bases.is_empty()
         {
             decision.timers.extend(self.needs_round(&decision.events).then(|| notices::wake(context.now_ms)));
             return Ok(decision);
@@ -126,7 +128,13 @@ impl Case {
                 );
                 gate.add(self.implied_moves(&gate.after, command, context));
                 gate.add(self.claims_after(&gate.after, context));
-                gate.add(self.files_after(&gate.after, command.is_some(), context));
+                gate.add(self.files_after(
+                    &gate.after,
+                    command.is_some_and(|own| !own.is_arrival()),
+                    context,
+                ));
+                gate.add(self.basis_change(&gate.after, context));
+                gate.add(self.outdated_acceptance(&gate.after));
                 gate.add(gate.after.relist(context));
                 gate.add(
                     gate.after.missing_search_rows(context.level).filter(|_| self.root.opened.is_none()),
@@ -138,6 +146,8 @@ impl Case {
             gate.set_timers();
         }
         self.tell_followers(&gate.after, &mut gate.decision, context);
+        // It comes last, so that the events which histories show keep consecutive numbers.
+        gate.add(gate.after.requeue(context.level));
         Ok(gate.decision)
     }
 }
@@ -235,6 +245,10 @@ impl Gate<'_> {
         {
             self.add([Event::FeeRecorded(Box::new(FeeRecord { exemption: String::new(), ..fee.clone() }))]);
             self.warn(EXEMPTION_REMOVED.code);
+        }
+        // An older node would refuse these events in an office's offline correction.
+        if level::allows(self.context.level, level::TASKS) {
+            self.add(self.before.follow_contacts(&members));
         }
         if level::allows(self.context.level, level::PARTIES) {
             self.add(self.after.identify(members));

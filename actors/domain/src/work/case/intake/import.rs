@@ -412,6 +412,7 @@ impl Case {
                     == crate::case::ledger::Ledger {
                         indexed: self.ledger().indexed,
                         lists: self.ledger().lists.clone(),
+                        queued: self.ledger().queued.clone(),
                         ..Default::default()
                     });
         if is_untouched { Ok(()) } else { Err(refuse(IMPORT_IN_USE)) }

@@ -9,7 +9,7 @@ use crate::{
     time::local_date,
 };
 use jiff::civil::Date;
-use okno_application::rules::{Party, Requirements};
+use okno_application::rules::{Party, PartyFact, Requirements};
 
 /// A draft does not know its office's time zone, so its day is that of Moscow.
 const DRAFT_OFFSET_MINUTES: i32 = 180;
@@ -40,6 +40,14 @@ impl Case {
     /// Applies the rules for the day of acceptance, or for the day of a draft's last change.
     pub fn requirements(&self, service: &Service) -> Requirements {
         self.requirements_on(service, local_date(self.root.changed_ms, DRAFT_OFFSET_MINUTES))
+    }
+
+    /// Returns the facts that the service's rules use and that a party has not given, each with the party's position from 0.
+    pub fn unknown_facts(&self, service: &Service) -> Vec<(usize, PartyFact)> {
+        let conditions = || service.details.rules.iter().flat_map(|rule| &rule.when);
+        let unknown =
+            |(at, one)| party(one).unknown_facts(conditions()).into_iter().map(move |fact| (at, fact));
+        self.applicants().enumerate().flat_map(unknown).collect()
     }
 
     /// Returns the payer's position among the applicants, from 1.

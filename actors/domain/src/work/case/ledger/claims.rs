@@ -136,7 +136,7 @@ impl Case {
     }
 
     /// Returns true for a mistaken case or an abandoned draft. Another case of its party may take its money until it refunds that.
-    pub(super) fn is_void(&self) -> bool {
+    pub(crate) fn is_void(&self) -> bool {
         self.is_annulled() || self.is_withdrawn() && self.root.due.is_none()
     }
 

@@ -75,6 +75,9 @@ pub struct Ticks {
     pub returned: Vec<u32>,
     /// True if the authority has kept the others. Otherwise the centre still owes them.
     pub rest_kept: bool,
+    /// True if the others have not come back from the authority yet.
+    #[serde(default, with = "Since::<12>", skip_serializing_if = "Since::<12>::is_absent")]
+    pub rest_awaited: bool,
 }
 
 impl Document {
@@ -243,8 +246,15 @@ impl Case {
     ) -> Vec<Event> {
         use Holder::{Authority, Centre};
         let own = if let Some(case::Command::Ledger(own)) = command { Some(&**own) } else { None };
-        let is_explicit =
-            own.is_some_and(|own| !matches!(own, Command::Step { .. } | Command::ConfirmDelivery { .. }));
+        let is_explicit = own.is_some_and(|own| {
+            !matches!(
+                own,
+                Command::Step { .. }
+                    | Command::ConfirmDelivery { .. }
+                    | Command::Arrive(_)
+                    | Command::LeaveBehind { .. }
+            )
+        });
         let is_unchanged =
             after.root.steps_last == self.root.steps_last && after.placement() == self.placement();
         // A revocation says that nothing has moved, and a visitor who is turned away keeps their papers.
@@ -293,6 +303,7 @@ impl Case {
                 Some(Centre) if is_at_desk && let Some(document) = document => match ticks {
                     Some(ticks) if ticks.returned.contains(&document.number) => Holder::Recipient,
                     Some(ticks) if ticks.rest_kept => Holder::Kept,
+                    Some(ticks) if ticks.rest_awaited => Authority,
                     None if has(StepKind::Issue) => Holder::Recipient,
                     _ => Centre,
                 },

@@ -16,9 +16,12 @@ mod twins;
 
 use crate::{
     case::{
-        self, Case, Event, Reply, Step, StepKind, check,
+        self, Case, Event, Reply, Step, StepKind,
+        basis::FormerBasis,
+        check,
         copies::payment_key,
         decide::{done, known},
+        todo::{Closable, Closed, Queued},
     },
     catalogue::{Dated, Term},
     entity::{Context, Decision, Refusal},
@@ -27,9 +30,10 @@ use crate::{
     refusal::{CASE_LIMIT, refuse},
     rows::ApplicantKey,
     since::Since,
+    transfer::AuthorityResponse,
     validators::expect_line,
 };
-use claims::{Claim, Standing, Verdict};
+use claims::{Claim, Verdict};
 use custody::{Holder, Item, Move, Ticks};
 use money::{Money, Payment, PaymentChange};
 use okno_application::receipts::receipts;
@@ -81,6 +85,18 @@ pub enum Command {
     ConfirmDelivery { party: u32, documents: Vec<u32> },
     /// A head lets the case go on without a required request that cannot be sent.
     WaiveRequest { kind: String, reason: String },
+    /// Ends a task that leaves no other trace, with a note on what was done.
+    CloseTask { task: Closable, note: String },
+    /// The folder has come from the authority, and no register awaits it.
+    Arrive(AuthorityResponse),
+    /// The folder has never left, although this register was handed over with it.
+    LeaveBehind { transfer: String },
+}
+
+impl case::Command {
+    pub(crate) fn is_arrival(&self) -> bool {
+        matches!(self, Self::Ledger(own) if matches!(**own, Command::Arrive(_)))
+    }
 }
 
 impl From<Command> for case::Command {
@@ -133,6 +149,15 @@ pub enum List {
     Undelivered,
     /// The cases that continue a case, or have referred to it for an original.
     Linked,
+    /// This list and the following ones are an office's queues (`case::todo::Queue`).
+    Inbox,
+    ToAccept,
+    ToCorrect,
+    ToPassOn,
+    ToDecide,
+    ToPrepare,
+    ToCall,
+    StorageOver,
 }
 
 impl List {
@@ -182,6 +207,27 @@ pub enum Entry {
     },
     /// A party has left or has other numbers now, so the waivers and the letters up to this request may be about the earlier ones.
     RequestsOutdated(u32),
+    /// The application's data has changed, so what was printed and signed until now is outdated.
+    Outdated(FormerBasis),
+    /// Only the history keeps the note.
+    TaskClosed {
+        closed: Closed,
+        note: String,
+    },
+    /// Why a document's scan was removed. It is only for the history.
+    ScanDiscarded {
+        document: u32,
+        reason: String,
+    },
+    /// The case stands in these queues from now on.
+    Queued(Queued),
+}
+
+impl Event {
+    /// Returns true for an event that only moves index rows, and follows almost every step. Histories and streams leave it out.
+    pub fn is_queueing(&self) -> bool {
+        matches!(self, Self::Ledger(entry) if matches!(**entry, Entry::Queued(_)))
+    }
 }
 
 impl From<Entry> for Event {
@@ -212,6 +258,12 @@ pub struct Ledger {
     /// The number of the last request that was made before a party left or got other numbers.
     #[serde(with = "Since::<12>")]
     pub outdated_requests: u32,
+    #[serde(with = "Since::<12>")]
+    pub former_bases: Vec<FormerBasis>,
+    #[serde(with = "Since::<12>")]
+    pub closed: Vec<Closed>,
+    #[serde(with = "Since::<12>")]
+    pub queued: Queued,
 }
 
 impl Case {
@@ -240,6 +292,10 @@ impl Case {
             Entry::AnswersOutdated(number) => ledger.outdated_answers = number,
             Entry::Decided(decided) => ledger.decided = Some(decided),
             Entry::Waived { kind, .. } => ledger.waived.push(kind),
+            Entry::ScanDiscarded { .. } => {}
+            Entry::Queued(queued) => ledger.queued = queued,
+            Entry::Outdated(former) => ledger.former_bases.push(former),
+            Entry::TaskClosed { closed, .. } => ledger.closed.push(closed),
             Entry::RequestsOutdated(last) => {
                 ledger.waived.clear();
                 ledger.outdated_requests = last;
@@ -306,6 +362,9 @@ impl Case {
                 self.confirm_delivery(*party, documents, context)
             }
             Command::WaiveRequest { kind, reason } => self.waive_request(kind, reason, context),
+            Command::CloseTask { task, note } => self.close_task(*task, note, context),
+            Command::Arrive(back) => self.arrive_unlisted(back, context),
+            Command::LeaveBehind { transfer } => self.leave_behind(transfer, context),
             Command::Give { to, shares } => self.give(to, shares, context),
             Command::Take { from, shares, has_other_payer } => {
                 self.take(from, shares, *has_other_payer, context)
@@ -350,18 +409,19 @@ impl Case {
         numbers.filter(|key| Some(*key) != payment_key(reference)).collect()
     }
 
-    /// Returns true if the case lacks a list that a lower feature level did not have: of deliveries, or of the bare number of a
-    /// payment that was typed with words or a date.
+    /// Returns true if the case lacks a list that a lower feature level did not have: of deliveries, a queue, or that of the bare
+    /// number of a payment that was typed with words or a date.
     pub fn lacks_list(&self, catalogue: Dated<'_>, level: u32) -> bool {
         let lacks_payment = || self.payment_keys().iter().any(|key| !self.ledger().lists.keys.contains(key));
         self.delivery_list(catalogue, level).is_some_and(|(list, owner)| !self.is_on(list, owner))
             || level::allows(level, level::CLAIMS) && lacks_payment()
+            || self.requeue(level).is_some()
     }
 
     /// Returns the entry that puts the case on the lists on which it belongs.
     pub(crate) fn relist(&self, context: &Context<'_>) -> Option<Event> {
         let (office, batch) = (self.holding_office(), &self.root.details.batch);
-        let owes_papers = self.state().is_over() && self.papers().any(|(item, _)| self.is_owed(item));
+        let owes_papers = self.owes_papers();
         let sends = self.is_at_authority() && self.papers().any(|(item, _)| self.must_follow(item));
         let authority = self.service(context.dated()).map_or("", |service| &service.authority);
         let lists = [
@@ -370,7 +430,7 @@ impl Case {
             (List::Recalled, authority, self.is_recalled()),
             (List::Batch, batch, !batch.is_empty()),
             (List::Object, self.object(), !self.object().is_empty()),
-            (List::Disputed, office, self.has_claim(Standing::Disputed) && !self.is_void()),
+            (List::Disputed, office, self.needs_disputed_payment()),
         ];
         let keys = lists.into_iter().filter(|(_, _, is_on)| *is_on).map(|(list, owner, _)| list.key(owner));
         let keys = keys

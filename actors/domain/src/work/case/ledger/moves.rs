@@ -41,7 +41,7 @@ impl Case {
         Entry::Moved(Move { items, to, note: note.to_owned(), stamp, step, cause, twin }).into()
     }
 
-    pub(super) fn move_papers(
+    pub(crate) fn move_papers(
         &self,
         items: &[Item],
         (to, twin): (&Holder, u32),

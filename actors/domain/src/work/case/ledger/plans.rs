@@ -133,7 +133,7 @@ impl Case {
             let step =
                 Step::HandOut { party: party.id, received_by: received_by.clone(), paper_copy: *paper_copy };
             plan.push(if has_ticked {
-                let ticks = Some(Ticks { returned: Vec::new(), rest_kept: false });
+                let ticks = Some(Ticks { returned: Vec::new(), rest_kept: false, rest_awaited: false });
                 other.order(Ledger::Step { step, ticks, needed: String::new() })
             } else {
                 other.order(Command::Advance { step })

@@ -1,6 +1,7 @@
 //! Applies events to the state of a case.
 
 use crate::{
+    case::ledger::Entry,
     case::{
         Case, Event, ExchangeUpdate, Lifecycle, LinkAnswer, Opened, Opening, Root, Stepped, TicketLink,
         decide, put, roles,
@@ -44,9 +45,7 @@ impl Case {
             Event::TimersSet => {}
             Event::Ledger(entry) => {
                 self.apply_entry(entry);
-                if let crate::case::ledger::Entry::Listed(_) | crate::case::ledger::Entry::Indexed { .. } =
-                    **entry
-                {
+                if let Entry::Listed(_) | Entry::Indexed { .. } | Entry::Queued(_) = **entry {
                     return;
                 }
             }

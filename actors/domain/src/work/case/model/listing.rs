@@ -72,6 +72,7 @@ impl Case {
                 .keys
                 .iter()
                 .chain(&self.ledger().indexed.then(|| List::Service.key(&self.root.service)))
+                .chain(&self.ledger().queued.keys())
                 .chain(&self.has_claim(Standing::Claimed).then(|| List::Claimed.key("")))
                 .map(|key| rows::case_by_further_applicant(key, opened_ms, 0))
                 .collect();

@@ -32,6 +32,8 @@ rows! { Command {
     // This counts as new work, because a hundred thousand cases may need it at once.
     Self::Recount => begins(&[]).since(level::CALENDARS),
     // These are allowed while new work is blocked, because the files are already stored.
+    Self::Scan(change) if matches!(change.act, crate::case::scans::Action::Discard { .. }) =>
+        completes(&[Method::ArrangeScan]).since(level::TASKS),
     Self::Scan(_) => completes(&[
         Method::AddScan, Method::ArrangeScan, Method::ComposeScan, Method::AttachSignature, Method::CertifyScan,
     ]).since(level::DOCUMENTS),
@@ -70,6 +72,14 @@ rows! { Command {
             completes(&[Method::WaiveRequest]).since(level::DELIVERIES),
         Self::Authority(action) if matches!(**action, crate::case::authority::AuthorityAction::Issue { .. }) =>
             completes(&[Method::HandleAuthoritySet]).since(level::DELIVERIES),
+        Self::Ledger(own) if matches!(**own, ledger::Command::CloseTask { .. }) =>
+            completes(&[Method::CloseCaseTask]).since(level::TASKS),
+        Self::Ledger(own) if matches!(**own, ledger::Command::Arrive(_)) =>
+            completes(&[Method::CheckOffCase]).since(level::TASKS),
+        Self::Ledger(own) if matches!(**own, ledger::Command::LeaveBehind { .. }) =>
+            completes(&[Method::RemoveFromTransfer]).since(level::TASKS),
+        Self::Ledger(own) if matches!(&**own, ledger::Command::Step { ticks: Some(ticks), .. } if ticks.rest_awaited) =>
+            completes(&[Method::TakeStep]).since(level::TASKS),
         Self::Ledger(_) => completes(&[Method::TakeStep]).since(level::LEDGERS),
         Self::Authority(action) if matches!(**action, crate::case::authority::AuthorityAction::Suspend { .. }) =>
             completes(&[Method::HandleAuthoritySet]).since(level::LEDGERS),

@@ -229,6 +229,10 @@ impl Case {
             Command::Ledger(_) if binding_step(done).is_none() => {
                 self.redecide(command, done, synced, context)
             }
+            // Only the decision gives the ledger its entry with the reason.
+            Command::Scan(change) if matches!(change.act, Action::Discard { .. }) => {
+                self.redecide(command, done, synced, context)
+            }
             // The same parties may have other ids here.
             Command::CorrectApplicants { .. } if self.has_other_basis(command, &synced.entry.footing) => {
                 self.redecide(command, done, synced, context)
@@ -618,6 +622,7 @@ fn done_with(event: Option<Event>) -> Decision<Case> {
 fn is_derived(event: &Event, context: &Context<'_>) -> bool {
     let is_successor =
         |code: &str| context.directory.offices().any(|office| office.details.successor == code);
-    matches!(event, Event::Identified(_) | Event::Copied(_) | Event::Ledger(_))
+    // A choice that somebody has made is replayed from its command, so this one has followed a corrected contact.
+    matches!(event, Event::Identified(_) | Event::Copied(_) | Event::Ledger(_) | Event::NoticesChosen(_))
         || event.located().is_some_and(|to| is_successor(&to.office))
 }

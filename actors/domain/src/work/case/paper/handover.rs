@@ -469,31 +469,8 @@ impl Case {
         if matches!(self.state(), State::Withdrawn | State::Archived) || self.awaits_transfer() {
             return Ok(LineStatus::PapersBack);
         }
-        let reference = back.reference.clone();
-        let stands = match (self.state(), back.refusal.clone()) {
-            // The authority's own staff have entered the decision, and only its paper was missing.
-            (State::ResultReceived, None) => LineStatus::ResultBack,
-            (State::Refused, _) => LineStatus::RefusalBack,
-            (_, None) => {
-                self.then_step(decision, &Step::ReceiveResult { reference, note: String::new() }, context)?;
-                LineStatus::ResultBack
-            }
-            (_, Some(reason)) => {
-                self.then_step(decision, &Step::ReceiveRefusal { reason, reference }, context)?;
-                LineStatus::RefusalBack
-            }
-        };
-        let is_collected_here = self.holding_office() == self.issuing_office();
-        // An authority that issues the result itself leaves nothing to prepare.
-        if back.ready
-            && !self.is_blocked()
-            && is_collected_here
-            && !self.after(decision, context).awaits_signature(context.dated())
-            && !leads_to(self.route(), State::ResultReceived, StepKind::MakeReady).is_empty()
-        {
-            self.then_step(decision, &Step::MakeReady { note: String::new() }, context)?;
-        }
-        Ok(stands)
+        self.then_arrive(decision, back, context)?;
+        Ok(self.after(decision, context).outcome_back())
     }
 
     /// Decides a request group with caller-supplied bodies. Document sets cannot be sent this way.

@@ -1,5 +1,6 @@
 //! Where the documents are, and how they reach the authority.
 
+mod arrival;
 pub mod authority;
 pub(crate) mod delivery;
 pub mod handover;

@@ -101,13 +101,17 @@ impl Case {
         let documents: Vec<_> = self
             .documents()
             .filter(|document| goes(&document.kind) && is_held(document) && !self.is_superseded(document))
+            .filter(|document| !self.is_replaced(document))
             .map(|document| SetDocument {
                 number: document.number,
                 kind: document.kind.clone(),
                 form: if is_gone(document) { DocumentForm::Copy } else { document.form },
                 sheets: document.sheets,
                 reference: document.reference.clone(),
-                files: get(&self.scans, document.number).map(|scan| files_of(scan)).unwrap_or_default(),
+                files: self
+                    .newer_scans(document)
+                    .or_else(|| get(&self.scans, document.number).map(|scan| files_of(scan)))
+                    .unwrap_or_default(),
             })
             .collect();
         let only_shown = |listed: &&DocumentKind| {

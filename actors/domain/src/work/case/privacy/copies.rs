@@ -408,7 +408,10 @@ impl Event {
     /// Returns true if the stored event holds a text that is not meant for people outside the centre.
     pub fn has_internal_text(&self) -> bool {
         match self {
-            Self::Ledger(entry) => !matches!(**entry, crate::case::ledger::Entry::Indexed { .. }),
+            Self::Ledger(entry) => {
+                use crate::case::ledger::Entry;
+                !matches!(**entry, Entry::Indexed { .. } | Entry::Queued(_))
+            }
             Self::Work(_) | Self::Restricted(_) => true,
             Self::Stepped(stepped) => stepped.request.iter().any(|request| request.is_for_staff()),
             Self::Exchanged(update) => update.requests.iter().any(|request| request.is_for_staff()),

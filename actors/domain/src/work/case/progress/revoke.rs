@@ -68,7 +68,7 @@ impl Case {
             || record.step.kind().hands_out() && self.route() == crate::catalogue::Route::IssuedByAuthority
     }
 
-    fn last_taken(&self) -> Option<&StepRecord> {
+    pub(crate) fn last_taken(&self) -> Option<&StepRecord> {
         self.steps().filter(|record| record.step.kind() != StepKind::Recount).last()
     }
 

@@ -80,6 +80,7 @@ impl Case {
         if routes::is_tolerated(route, step.kind()) {
             warnings.push(ROUTE_BYPASSED.code.to_owned());
         }
+        warnings.extend(self.skipped_tasks(step.kind(), context));
         let to = life.state();
         debug_assert!(possible.contains(&to), "the table does not lead from {from:?} by {step:?} to {to:?}");
 

@@ -78,6 +78,11 @@ impl Case {
         self.requests.iter().filter(|(_, request)| self.blocks(request)).count()
     }
 
+    /// Returns the state of the latest request group with this code.
+    pub(crate) fn group_state(&self, code: &str) -> Option<GroupState> {
+        self.group_list().iter().rev().find(|(_, asking)| asking.code == code).map(|(_, asking)| asking.state)
+    }
+
     /// Checks that every mandatory request group of the service has succeeded, which is required before the
     /// case goes to the authority.
     pub(crate) fn expect_satisfied(&self, context: &Context<'_>) -> Result<(), Refusal> {
@@ -93,8 +98,7 @@ impl Case {
         self.expect_current_answers()?;
         let asks = context.catalogue.request_groups_of(&self.root.service);
         for ask in asks.filter(|ask| ask.mandatory && Some(ask.code.as_str()) != code) {
-            let last = self.group_list().iter().rev().find(|(_, asking)| asking.code == ask.code);
-            let state = last.map(|(_, asking)| asking.state);
+            let state = self.group_state(&ask.code);
             if !matches!(state, Some(GroupState::Satisfied { .. })) {
                 return Err(refuse(ASK_UNSATISFIED)
                     .with("ask", ask.code.clone())

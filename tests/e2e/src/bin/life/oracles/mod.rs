@@ -1,5 +1,6 @@
 //! Checks that know no feature. Each names a failure without the data of its walk, so that one fault has one message.
 
+pub mod duties;
 mod exports;
 mod facts;
 pub mod markers;
@@ -66,6 +67,7 @@ impl Walk {
     ) -> BTreeSet<String> {
         let mut broken = BTreeSet::from_iter(self.ledger.check(before, &self.cases, shown));
         broken.extend(papers::dangling(&self.cases));
+        broken.extend(self.check_duties(centre, before, shown).await);
         *centre.coverage.comparisons.entry("receipts in several cases").or_default() +=
             u32::from(self.ledger.is_reused(&self.cases));
         for case in

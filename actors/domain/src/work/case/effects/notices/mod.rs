@@ -12,6 +12,7 @@
 //! - A notice's order (the request for the connector) is stored once as a body. It is deleted a year after
 //!   the case ends, together with the responses (R-I2).
 
+mod contacts;
 mod correction;
 mod news;
 mod recipients;

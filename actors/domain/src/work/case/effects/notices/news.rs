@@ -35,6 +35,8 @@ impl Case {
     pub(super) fn is_news(&self, event: &Event) -> bool {
         match event {
             Event::Stepped(_) | Event::NumberGiven(_) | Event::Restricted(_) | Event::Identified(_) => true,
+            // A choice that follows a corrected contact sets no timer of its own.
+            Event::NoticesChosen(choice) => self.stored_choices().any(|own| own.number == choice.number),
             Event::Handover(event) => {
                 matches!(**event, HandoverEvent::Reviewed(_)) || self.state() == State::ReadyForIssue
             }

@@ -31,7 +31,7 @@ impl Choice {
     }
 }
 
-fn has(member: &Party, to: &str) -> bool {
+pub(super) fn has(member: &Party, to: &str) -> bool {
     match to.contains('@') {
         true => member.field("contact.email").eq_ignore_ascii_case(to),
         false => phone_key(member.field("contact.phone")) == phone_key(to),

@@ -1,0 +1,112 @@
+//! What each case needs by the walk's own record, which never asks for the case's tasks. It judges staff who follow the button.
+
+use crate::{centre::Centre, walk::Walk};
+use okno_client::v1::{self, CaseState, PaperHolder};
+use okno_e2e::pages::Form;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What an application states: its parties without their contacts, and its answers.
+type Stated = (Vec<v1::Applicant>, String);
+
+#[derive(Default)]
+pub struct Duties {
+    /// True once staff press only the blue button, so that the pages answer for whatever is left undone.
+    pub is_following: bool,
+    /// What was last signed in each accepted case.
+    signed: BTreeMap<String, Stated>,
+    /// The cases that the authority has returned, and in which nobody has corrected anything since.
+    uncorrected: BTreeSet<String>,
+}
+
+fn applications(case: &v1::Case) -> usize {
+    case.documents.iter().filter(|document| document.kind == "application").count()
+}
+
+fn sendings(case: &v1::Case) -> usize {
+    case.steps.iter().filter(|step| step.step == "send-to-authority").count()
+}
+
+async fn stated(centre: &Centre, case: &v1::Case) -> Option<Stated> {
+    let request = v1::GetAnswersRequest { read: None, case_id: case.case_id.clone() };
+    // A blocked case shows no answers, and goes nowhere.
+    let answers = centre.officer().call(request).await.ok()?.answers_json;
+    let mut parties = case.applicants.clone();
+    for party in &mut parties {
+        if let Some(v1::applicant::Kind::Person(person)) = &mut party.kind {
+            person.contact = None;
+        }
+    }
+    Some((parties, answers))
+}
+
+impl Walk {
+    /// Notes what a change has done to the cases, and returns the duties that it has left undone. `shown` is the submitted form.
+    pub async fn check_duties(
+        &mut self,
+        centre: &Centre,
+        before: &[v1::Case],
+        shown: Option<&Form>,
+    ) -> Vec<String> {
+        let (path, mut broken) = (shown.map_or("", |form| form.action.path()), Vec::new());
+        for case in self.cases.iter().filter(|case| !case.service.is_empty()) {
+            let (id, duties) = (&case.case_id, &mut self.duties);
+            let old = before.iter().find(|old| old.case_id == *id).cloned().unwrap_or_default();
+            let is_own_form = path.contains(id.as_str());
+            if old == *case && !is_own_form {
+                continue;
+            }
+            let is_corrected = ["/tasks/correct", "/application", "/applicants", "/documents"]
+                .iter()
+                .any(|end| path.ends_with(end));
+            if case.returned.is_some() && old.returned != case.returned {
+                duties.uncorrected.insert(id.clone());
+            } else if is_own_form && is_corrected {
+                duties.uncorrected.remove(id);
+            }
+            let is_signed = !duties.signed.contains_key(id)
+                || applications(case) > applications(&old)
+                || is_own_form
+                    && (path.starts_with("/files/signed") || path.ends_with("/tasks/new-signature"));
+            let is_sent = sendings(case) > sendings(&old);
+            if case.state() == CaseState::Draft || !is_signed && !is_sent {
+                continue;
+            }
+            let Some(now) = stated(centre, case).await else { continue };
+            if is_signed {
+                duties.signed.insert(id.clone(), now);
+            } else if duties.is_following && applications(case) > 0 && duties.signed[id] != now {
+                broken
+                    .push("the authority gets an application that was signed before a correction".to_owned());
+            }
+            if is_sent && duties.uncorrected.remove(id) && duties.is_following {
+                broken.push("a returned case goes back uncorrected".to_owned());
+            }
+        }
+        broken
+    }
+
+    /// Checks that every case has come to a right end. A blocked case, and one that waits for it, depend on a person's request.
+    pub fn check_ends(&mut self) {
+        let has_block = self.cases.iter().any(|case| case.blocked);
+        for case in self.cases.clone().iter().filter(|case| !case.service.is_empty()) {
+            if case.blocked || case.waiting && has_block {
+                continue;
+            }
+            if case.state() != CaseState::Archived {
+                self.fail(format!("the buttons do not end a case that is {}", super::state(case)));
+                continue;
+            }
+            // An unclaimed result goes back to the authority together with its originals.
+            let is_unclaimed = case.steps.iter().all(|step| step.step != "issue" && step.step != "withdraw")
+                && !case.annulled;
+            let is_astray = |paper: &v1::Paper| match paper.holder() {
+                PaperHolder::Centre | PaperHolder::Courier => paper.document > 0,
+                PaperHolder::Authority => paper.document > 0 && !is_unclaimed,
+                _ => false,
+            };
+            if case.obligations.iter().flat_map(|owed| &owed.papers).any(is_astray) {
+                self.fail("a case is archived with an original that its owner has not got back");
+            }
+        }
+    }
+}
