@@ -133,7 +133,7 @@ async fn a_register_is_scanned_together_handed_over_and_checked_off() {
     clerk.see("#handed .signed", "page.jpg").await;
 
     scan(&clerk, third).await;
-    clerk.see("#said", "Этого дела нет в реестре").await;
+    clerk.see("#said", "Дело не передавалось в ведомство").await;
 
     // She forgets to enter the refusal before the scan, takes the scan back and repeats it.
     scan(&clerk, short).await;
