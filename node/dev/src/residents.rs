@@ -3,7 +3,7 @@
 use crate::fixtures;
 use jiff::civil::Date;
 use okno_client::v1 as proto;
-use okno_domain::people::{Applicant, Contact, IdentityDocument, Person, PersonName};
+use okno_domain::people::{Contact, IdentityDocument, Person, PersonName, Sex};
 
 // The lengths of the lists have no common factor, so a full name rarely repeats.
 const LAST_NAMES: &str = "Абстрактов Байкин Басенин Былинин Вариантов Виртуалов Воображаев Гипотезин Грёзин Демонстратов \
@@ -103,12 +103,13 @@ impl Resident {
     }
 
     /// Returns the resident as a command of the past names them.
-    pub fn in_command(&self) -> Applicant {
+    pub fn in_command(&self) -> Person {
         let [last_name, first_name, middle_name] = self.names();
-        Applicant::Person(Person {
+        Person {
             name: PersonName { last_name, first_name, middle_name },
             birth_date: Some(self.born.into()),
             birth_place: BIRTH_PLACE.into(),
+            sex: Some(if self.name.ends_with("на") { Sex::Female } else { Sex::Male }),
             snils: fixtures::snils(self.number),
             identity: Some(IdentityDocument {
                 kind: "passport".into(),
@@ -120,7 +121,7 @@ impl Resident {
             }),
             contact: Contact { phone: self.phone(), address: self.address(), ..Default::default() },
             ..Default::default()
-        })
+        }
     }
 }
 

@@ -11,8 +11,8 @@ const STAFF: [Suggestion; 8] = [
     (
         fixtures::STORY_OFFICER,
         Role::Officer,
-        "Начните здесь. Откройте окно, вызовите посетителя и примите заявление по образцу ниже. Потом разберите открытые дела.",
-        "Start here. Open your window, call a visitor, and take an application with the sample below. Then work through the open cases.",
+        "Начните здесь. Откройте окно, вызовите посетителя и примите заявление по образцу ниже. Потом откройте «Сегодня»: в каждой очереди работы есть дело.",
+        "Start here. Open your window, call a visitor, and take an application with the sample below. Then open Today, where each queue of work has a case.",
     ),
     (
         fixtures::HEAD,
@@ -71,7 +71,7 @@ fn sample_visitor(l: Language) -> [(&'static str, String); 9] {
         (l.t("Дата рождения", "Date of birth"), "12.04.1991".into()),
         (l.t("Место рождения", "Place of birth"), crate::residents::BIRTH_PLACE.into()),
         (l.t("Телефон", "Telephone"), "+7 900 000-00-00".into()),
-        (l.t("СНИЛС", "Insurance number (СНИЛС)"), fixtures::snils(SAMPLE_NUMBER)),
+        (l.t("СНИЛС", "Insurance number (SNILS)"), fixtures::snils(SAMPLE_NUMBER)),
         (l.t("Адрес", "Address"), "г. Вымышленск, ул. Тихая, д. 5, кв. 12".into()),
     ]
 }
@@ -105,7 +105,7 @@ fn places(l: Language, home: &str, port: u16) -> [(String, &'static str, &'stati
             ),
         ),
         (
-            format!("{home}/open"),
+            format!("{home}/open?lang={tag}"),
             "site",
             l.t("Открытые реестры", "Open registers"),
             l.t("Посмотрите, что видно без входа.", "See what anybody can read without signing in."),

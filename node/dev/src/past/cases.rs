@@ -1,18 +1,20 @@
 //! Opens the cases of the past, and carries out their plans.
 
 use super::{
-    plans::{Act, Demand, Plan},
+    plans::{self, Act, Demand, Plan},
     post,
     region::Forms,
     stage::{Stage, employee, principal},
 };
 use crate::{fixtures, residents::Resident};
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use okno_application::{Answers, documents::APPLICATION, rules};
 use okno_domain::{
     case::{
         AnswerNotes, Case, Command, DocumentForm, DocumentHandling, FeeRecord, FormAnswers, Opening, Step,
+        amend,
         authority::AuthorityAction,
+        complex,
         ledger::{
             self,
             rehearsal::{self, Cases as _},
@@ -23,15 +25,18 @@ use okno_domain::{
     entity::Principal,
     exchange::Content,
     ids, kinds,
-    people::Applicant,
+    people::{Applicant, Person},
     queue::TicketRef,
     rating::{self, Mark, RatedCase},
+    time::local_date,
 };
 use rand::{Rng, seq::SliceRandom};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The number of the first applicant. The story's background clients have lower ones.
 const FIRST_RESIDENT: u32 = 500_000;
+/// The person who takes an applicant's place.
+const REPLACEMENT: &str = "Путаницына Ольга Образцовна";
 /// The time that a clerk takes for one act.
 const ACT_MS: i64 = 10_000;
 /// The authority for which `fixtures::AUTHORITY_CLERK` works.
@@ -76,11 +81,21 @@ impl Cases {
 
     /// Opens a case, and follows its plan as far as that goes today.
     pub fn open(&mut self, stage: &mut Stage, plan: Plan, reception: Reception) -> Result<()> {
-        let Reception { office, clerk, is_from_portal, ticket } = reception;
-        let (world, service) = (stage.world(), plan.demand.service);
         let number = FIRST_RESIDENT + u32::try_from(self.all.len())?;
         let applicant = plan.name.map_or_else(|| Resident::new(number), |name| Resident::named(name, number));
-        let party = applicant.in_command();
+        self.open_for(stage, applicant, plan, reception)
+    }
+
+    fn open_for(
+        &mut self,
+        stage: &mut Stage,
+        applicant: Resident,
+        plan: Plan,
+        reception: Reception,
+    ) -> Result<()> {
+        let Reception { office, clerk, is_from_portal, ticket } = reception;
+        let (world, service) = (stage.world(), plan.demand.service);
+        let party = Applicant::Person(applicant.in_command());
         let edition =
             world.catalogue.service(service).with_context(|| format!("there is no service {service}"))?;
         let answers = self.answers(edition, plan.demand, &party)?;
@@ -154,6 +169,34 @@ impl Cases {
             }
             Act::AskForNotices => return own.ask_for_notices(stage, own.applicant.email()),
             Act::AskForLostNotices => return own.ask_for_notices(stage, post::UNKNOWN_ADDRESS.to_owned()),
+            Act::ClearBirthDate => {
+                let person = Person { birth_date: None, ..own.applicant.in_command() };
+                return own.correct(stage, person, "дату рождения не удалось прочесть");
+            }
+            Act::CorrectPassport => {
+                let mut person = own.applicant.in_command();
+                person.identity.as_mut().context("no passport")?.issued_by = "Примерным отделом".into();
+                return own.correct(stage, person, "опечатка в том, кем выдан паспорт");
+            }
+            Act::ReplaceApplicant => {
+                let person = Resident::named(REPLACEMENT, FIRST_RESIDENT - 1).in_command();
+                return own.correct(stage, person, "услуга нужна не ему, а супруге");
+            }
+            Act::ChooseOtherCentre => {
+                return own.give(stage, Command::ChooseIssuer { office: fixtures::BUSY_OFFICE.into() });
+            }
+            Act::OrderExtract => {
+                let acts = vec![Act::WaitFor(case), Act::TakeDocuments, Act::Pay, Act::Accept];
+                let plan = Plan { demand: plans::EXTRACT, name: None, acts };
+                let (office, clerk) = (own.office, own.clerk.clone());
+                let reception = Reception { office, clerk, is_from_portal: false, ticket: None };
+                return self.open_for(stage, own.applicant.clone(), plan, reception);
+            }
+            Act::WaitFor(first) => return own.wait_for(stage, &self.all[first].id),
+            Act::Annul => {
+                let command = amend::Action::Annul.because("выбрана не та услуга");
+                return stage.give::<Case>(&employee(fixtures::HEAD), &own.id, command).map(drop);
+            }
             Act::AwaitCourier => {
                 self.for_courier.push(own.id.clone());
                 return Ok(());
@@ -220,6 +263,20 @@ impl Cases {
 impl Planned {
     fn give(&self, stage: &mut Stage, command: Command) -> Result<()> {
         stage.give::<Case>(&self.clerk, &self.id, command).map(drop)
+    }
+
+    fn correct(&self, stage: &mut Stage, person: Person, reason: &str) -> Result<()> {
+        let (applicants, reason) = (vec![Applicant::Person(person).into()], reason.to_owned());
+        self.give(stage, Command::CorrectApplicants { applicants, reason, refilled: None, ids: Vec::new() })
+    }
+
+    fn wait_for(&self, stage: &mut Stage, first: &str) -> Result<()> {
+        let (request, today) =
+            ([stage.read::<Case>(first)?], local_date(stage.now_ms(), fixtures::OFFSET_MINUTES));
+        let membership =
+            stage.read::<Case>(&self.id)?.membership_in(&request, &[first.to_owned()], false, today);
+        let membership = membership.map_err(|refusal| anyhow!("the complex request: {refusal:?}"))?;
+        self.give(stage, Command::Complex(complex::Command::Join(Box::new(membership))))
     }
 
     fn as_authority(&self, stage: &mut Stage, action: AuthorityAction) -> Result<()> {

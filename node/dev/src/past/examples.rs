@@ -1,18 +1,32 @@
 //! The cases that the story's office has open when the demo starts: one in each situation that needs somebody's work.
 
-use super::plans::{ABROAD, Act, Demand, EXTRACT, INN, LICENCE, PASSPORT, Plan, RECORD, RIGHTS};
+use super::plans::{
+    ABROAD, ACCOUNT, Act, BANKRUPTCY, Demand, EXTRACT, INN, LICENCE, PASSPORT, Plan, RECORD, RIGHTS,
+};
 use Act::*;
 
 /// A reception without a mishap, and the same with the set's departure.
 const ACCEPTED: &[Act] = &[TakeDocuments, Pay, Accept];
 const SENT: &[Act] = &[TakeDocuments, Pay, Accept, Wait, Send];
+/// A result that is ready in the first days of the past, and lies there until today.
+#[rustfmt::skip]
+const UNCOLLECTED: &[Act] = &[
+    TakeDocuments, Pay, Accept, Wait, Send, Wait, Result, Prepare,
+    Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait,
+];
 
 /// The applicant, the service, and the plan in two parts. The last act happens today.
 type Example = (&'static str, Demand, &'static [Act], &'static [Act]);
 
 #[rustfmt::skip]
-const AT_THE_DESK: [Example; 20] = [
+const AT_THE_DESK: [Example; 30] = [
     ("Черновикова Дарья Примеровна", ABROAD, &[], &[TakeDocuments]),
+    ("Путаницын Олег Примерович", INN, &[], &[TakeDocuments, ReplaceApplicant]),
+    ("Бездатова Нина Вымысловна", ABROAD, &[ClearBirthDate], ACCEPTED),
+    ("Поправкин Лев Образцович", LICENCE, ACCEPTED, &[CorrectPassport]),
+    ("Должников Пётр Вымыслович", BANKRUPTCY, ACCEPTED, &[]),
+    ("Логинова Вера Образцовна", ACCOUNT, ACCEPTED, &[]),
+    ("Ошибкин Глеб Примерович", LICENCE, ACCEPTED, &[Annul]),
     ("Макетов Роман Примерович", INN, ACCEPTED, &[]),
     ("Выдумкин Игорь Примерович", PASSPORT, &[], &[TakeSomeDocuments, Pay, Accept, Wait]),
     ("Сказкина Елена Вымысловна", LICENCE, &[], &[TakeDocuments, Accept, Wait]),
@@ -23,6 +37,9 @@ const AT_THE_DESK: [Example; 20] = [
     ("Небылицын Степан Вымыслович", PASSPORT, SENT, &[Wait]),
     ("Опечаткина Инна Примеровна", ABROAD, SENT, &[Wait, Confirm, ReturnForCorrection]),
     ("Эскизова Полина Примеровна", RIGHTS, SENT, &[Wait, Suspend, Wait]),
+    ("Согласнова Ева Образцовна", RIGHTS, SENT, &[Wait, Suspend, Wait, BringFurtherPaper]),
+    ("Цепочкин Яков Вымыслович", RIGHTS, ACCEPTED, &[OrderExtract, Wait, Send, Wait, Wait, Refusal, Prepare]),
+    ("Заречная Майя Примеровна", INN, SENT, &[ChooseOtherCentre, Wait, Wait, Result]),
     ("Досылкин Матвей Вымыслович", RIGHTS, SENT, &[Wait, BringFurtherPaper]),
     ("Пробников Денис Примерович", ABROAD, SENT, &[Wait, Confirm, Wait, Wait, Result]),
     ("Отказнов Илья Примерович", INN, SENT, &[Wait, Wait, Refusal]),
@@ -31,9 +48,8 @@ const AT_THE_DESK: [Example; 20] = [
     ("Условнова Софья Вымысловна", RECORD, SENT, &[AskForLostNotices, Wait, Confirm, Wait, Result, Prepare, Wait]),
     ("Передумкина Алла Примеровна", RIGHTS, ACCEPTED, &[Wait, Withdraw]),
     ("Фантазёров Павел Примерович", INN, SENT, &[Wait, Wait, Result, Prepare, Wait, Collect]),
-    ("Забывалкин Фёдор Вымыслович", EXTRACT, SENT, &[
-        Wait, Result, Prepare, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, Wait, MarkUnclaimed,
-    ]),
+    ("Залежалов Марк Образцович", EXTRACT, UNCOLLECTED, &[]),
+    ("Забывалкин Фёдор Вымыслович", EXTRACT, UNCOLLECTED, &[MarkUnclaimed]),
 ];
 
 /// Returns the plans of the visitors who must come when so many rounds are left.

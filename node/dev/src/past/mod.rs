@@ -1,7 +1,7 @@
 //! The demo's past: four weeks of work in both centres, which end at the moment of the start.
 //!
 //! Real nodes cannot live the past quickly, because they read the clock. So before any node starts, the entities' real
-//! commands run on one database under a leader whose time is a field (`okno_runtime::solo`). Copies of that database then
+//! commands run in memory under a leader whose time is a field (`okno_runtime::solo`). Copies of its rows then
 //! become the nodes, as in a restore. Each node derives the reports from its journal.
 //!
 //! - `stage` gives the commands, and `region` sets up services, offices and staff.
@@ -31,12 +31,14 @@ use okno_ops::backup::{
     verify::{low_memory_options, no_genesis},
 };
 use okno_storage::{
+    engine::{Batch, Cf, Engine, Read, Sync},
     identity::Member,
+    memory::MemoryEngine,
     rocks::RocksEngine,
     state::{Genesis, StateStore},
 };
 use stage::Stage;
-use std::sync::Arc;
+use std::{ops::ControlFlow, sync::Arc};
 
 /// The region is set up so long ago, which is before the first working day even after the January holidays.
 const FOUNDED_DAYS_AGO: i64 = 50;
@@ -53,10 +55,13 @@ pub struct Past {
 pub fn make(file: &DevFile, seed: u64) -> Result<Past> {
     let folder = file.directory.join("past");
     let genesis = okno_domain::exchange::sha256(file.cluster_id.as_bytes());
-    let engine = RocksEngine::open(&folder, &low_memory_options())?;
-    let store = StateStore::open(Arc::new(engine.clone()), Genesis { chain: genesis, ..no_genesis() })?;
+    // RocksDB would step over every delivered message and fired timer in each search for the next one.
+    let memory = MemoryEngine::new();
+    let store = StateStore::open(Arc::new(memory.clone()), Genesis { chain: genesis, ..no_genesis() })?;
     let now_ms = jiff::Timestamp::now().as_millisecond();
     let past = play(&mut Stage::open(store, now_ms - FOUNDED_DAYS_AGO * DAY_MS, seed)?, now_ms)?;
+    let engine = RocksEngine::open(&folder, &low_memory_options())?;
+    engine.write(rows_of(&memory)?, Sync::No)?;
     engine.flush()?;
 
     let members =
@@ -80,6 +85,19 @@ pub fn make(file: &DevFile, seed: u64) -> Result<Past> {
     drop(engine);
     std::fs::remove_dir_all(&folder).with_context(|| format!("removing {}", folder.display()))?;
     Ok(past)
+}
+
+fn rows_of(memory: &MemoryEngine) -> Result<Batch> {
+    /// It is above every key.
+    const END: [u8; 64] = [u8::MAX; 64];
+    let mut rows = Batch::default();
+    for cf in Cf::ALL {
+        memory.scan(cf, &[], &END, &mut |key, value| {
+            rows.put(cf, key.to_vec(), value.to_vec());
+            ControlFlow::Continue(())
+        })?;
+    }
+    Ok(rows)
 }
 
 fn play(stage: &mut Stage, now_ms: i64) -> Result<Past> {

@@ -30,6 +30,9 @@ pub const RECORD: Demand = demand("mvd.no-criminal-record", &[("regions", "Вы�
 pub const EXTRACT: Demand = demand("rosreestr.extract", &[("extract", "main")], 1, 4);
 pub const RIGHTS: Demand = demand("rosreestr.rights", &[("right", "sole")], 4, 4);
 pub const INN: Demand = demand("fns.inn", &[], 3, 2);
+/// Only `examples` has applicants for these.
+pub const BANKRUPTCY: Demand = demand("mfc.bankruptcy", &[("condition", "closed")], 0, 0);
+pub const ACCOUNT: Demand = demand("portal.account", &[("action", "register")], 0, 0);
 const DEMANDS: [Demand; 7] = [PASSPORT, ABROAD, LICENCE, RECORD, EXTRACT, RIGHTS, INN];
 
 const REFUSED_SHARE: f64 = 0.05;
@@ -52,7 +55,19 @@ pub enum Act {
     AskForNotices,
     /// The applicant asks for notices at an address that does not exist.
     AskForLostNotices,
+    /// A clerk clears the date of birth, on which the service's rules depend.
+    ClearBirthDate,
+    /// A clerk corrects the passport's issuer, which the signed application states.
+    CorrectPassport,
+    /// A clerk puts another person in the applicant's place.
+    ReplaceApplicant,
+    /// The applicant will collect the result in the other centre.
+    ChooseOtherCentre,
     Accept,
+    /// The applicant also orders an extract, which waits for this case's result.
+    OrderExtract,
+    /// The case joins the complex request of the case with this handle, and waits for its result.
+    WaitFor(usize),
     Request,
     /// The case goes on today's register, which `crate::office` makes once the nodes can print it.
     AwaitCourier,
@@ -69,6 +84,8 @@ pub enum Act {
     Collect,
     Rate,
     Withdraw,
+    /// The head annuls the case.
+    Annul,
     MarkUnclaimed,
     Archive,
 }

@@ -2,6 +2,7 @@
 
 use super::{
     days::Day,
+    plans,
     stage::{Stage, principal},
 };
 use crate::{fixtures, hours, mail};
@@ -51,9 +52,16 @@ pub fn set_up(stage: &mut Stage) -> Result<Forms> {
     Ok(forms)
 }
 
+/// Gives extracts a storage term. Each region sets its own, so no shipped service has one.
+fn with_storage(file: &str) -> String {
+    const STORAGE: &str = r#"storage = { days = 14, kind = "calendar", source = { act = "Вымышленное соглашение (образец)", checked = 2026-11-21, against = "выдумано для учебного МФЦ", verified = false } }"#;
+    let code = format!("\ncode = \"{}\"\n", plans::EXTRACT.service);
+    file.replace(&code, &format!("{code}{STORAGE}\n"))
+}
+
 fn load_catalogue(stage: &mut Stage) -> Result<Forms> {
-    let files =
-        Vec::from_iter(fixtures::catalogue().into_iter().map(|file| SourceFile::new(file.path, file.text)));
+    let files = fixtures::catalogue().into_iter();
+    let files = Vec::from_iter(files.map(|file| SourceFile::new(file.path, with_storage(&file.text))));
     let load = catalogue::files::read(&files, &stage.world().catalogue);
     let load = load.map_err(|problems| anyhow!("the catalogue: {problems:?}"))?;
     let mut forms = Forms::new();

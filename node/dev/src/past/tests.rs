@@ -3,11 +3,31 @@
 use super::*;
 use crate::fixtures::{OFFSET_MINUTES, STORY_OFFICE};
 use okno_domain::{
-    case::{Case, State, StepKind, ledger::claims::Standing, notices::NoticeStatus},
+    case::{
+        Case, State, StepKind,
+        ledger::claims::Standing,
+        notices::NoticeStatus,
+        todo::{Owner, Queue},
+    },
+    catalogue::Dated,
     time::local_date,
 };
 use okno_runtime::{CaseFilter, Snapshot, world::World};
-use okno_storage::memory::MemoryEngine;
+use std::collections::BTreeSet;
+
+/// The tasks of the head, the clerks and the applicants, each with an applicant whose case has it.
+///
+/// Two kinds are absent. No shipped service has `SignDecision`. `Request` needs a module, which the running demo installs.
+#[rustfmt::skip]
+const TASKS: [(&str, &str); 27] = [
+    ("Dispute", "Двойников"), ("CheckAnswers", "Путаницына"), ("Correct", "Опечаткина"), ("Ask", "Бездатова"),
+    ("SignAgain", "Поправкин"), ("Accept", "Черновикова"), ("SendOn", "Досылкин"), ("Resume", "Согласнова"),
+    ("StopWaiting", "Цепочкин"), ("Send", "Макетов"), ("Decide", "Должников"), ("Forward", "Заречная"),
+    ("Prepare", "Пробников"), ("Call", "Условнова"), ("EndStorage", "Залежалов"), ("HandOut", "Придумов"),
+    ("Return", "Передумкина"), ("Archive", "Фантазёров"), ("MoveMoney", "Ошибкин"),
+    ("Bring", "Выдумкин"), ("Provide", "Эскизова"), ("Provided", "Согласнова"), ("Enquire", "Опечаткина"),
+    ("ComeToSign", "Поправкин"), ("Pay", "Сказкина"), ("Collect", "Придумов"), ("Reclaim", "Передумкина"),
+];
 
 /// An applicant's last name, the state of their case, and what else must hold of it.
 type Situation<'a> = (&'a str, State, &'a dyn Fn(&Case) -> bool);
@@ -22,6 +42,26 @@ fn cases_at(now_ms: i64, seed: u64) -> (Vec<Case>, Arc<World>) {
     let filter = CaseFilter::Office(STORY_OFFICE.into());
     let cases = snapshot.list_cases(&filter, None, 1_000).unwrap().cases;
     (cases.into_iter().map(|read| read.value).collect(), stage.world())
+}
+
+fn is_of(case: &Case, name: &str) -> bool {
+    case.applicants().any(|one| one.display_name().starts_with(name))
+}
+
+fn check_tasks_and_queues(cases: &[Case], dated: Dated<'_>) {
+    let kinds = |case: &Case| {
+        let own = case
+            .todo(dated)
+            .into_iter()
+            .filter(|task| !matches!(task.owner(), Owner::Authority | Owner::Other));
+        Vec::from_iter(own.map(|task| format!("{task:?}").split(['(', ' ']).next().unwrap().to_owned()))
+    };
+    let absent = TASKS.into_iter().filter_map(|(kind, name)| {
+        let open = Vec::from_iter(cases.iter().filter(|case| is_of(case, name)).flat_map(kinds));
+        open.iter().all(|own| own != kind).then(|| format!("{name} has {open:?}, and not {kind}"))
+    });
+    assert_eq!(Vec::from_iter(absent), [""; 0]);
+    assert_eq!(BTreeSet::from_iter(cases.iter().flat_map(Case::queues)), BTreeSet::from(Queue::ALL));
 }
 
 fn check_open_cases(moment: &str, seed: u64) {
@@ -58,10 +98,11 @@ fn check_open_cases(moment: &str, seed: u64) {
         ("Забывалкин", State::Unclaimed, &is_complete),
     ];
     for (name, state, holds) in situations {
-        let is_named = |case: &&Case| case.applicants().any(|one| one.display_name().starts_with(name));
-        let case = cases.iter().find(is_named).unwrap_or_else(|| panic!("{name} has no case"));
+        let case =
+            cases.iter().find(|case| is_of(case, name)).unwrap_or_else(|| panic!("{name} has no case"));
         assert_eq!((case.state(), holds(case)), (state, true), "{name}");
     }
+    check_tasks_and_queues(&cases, dated);
     let disputed = cases.iter().filter(|case| case.has_claim(Standing::Disputed));
     assert_eq!(disputed.count(), 1);
     for case in cases.iter().filter(|case| case.is_open() && !case.has_result()) {
