@@ -188,6 +188,7 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
         .fallback(screens::not_found)
         .layer(middleware::from_fn_with_state(app.clone(), crate::error::explain_rejection))
         .layer(middleware::from_fn_with_state(app.clone(), crate::error::add_way_out))
+        .layer(middleware::from_fn_with_state(app.clone(), crate::visit::keep_language))
         .layer(middleware::from_fn_with_state(app.clone(), look::attach))
         .layer(axum::Extension(live))
         .layer(DefaultBodyLimit::max(FORM_BYTES_MAX))

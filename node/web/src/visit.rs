@@ -10,10 +10,11 @@ use crate::{
     ui::Language,
 };
 use axum::{
-    extract::{ConnectInfo, FromRef, FromRequestParts},
+    extract::{ConnectInfo, FromRef, FromRequestParts, Request},
+    middleware::Next,
     response::{IntoResponse, Redirect, Response},
 };
-use http::{HeaderMap, HeaderValue, header, request::Parts};
+use http::{HeaderMap, HeaderValue, Uri, header, request::Parts};
 use okno_client::reason;
 use okno_client::{Call, Client, OnBehalf, v1};
 use std::{sync::Arc, time::Duration};
@@ -70,6 +71,7 @@ impl Visit {
         let cookie = |name: &str| cookie(&parts.headers, name).unwrap_or_default().to_owned();
         let l = match cookie(LANGUAGE).as_str() {
             "en" => Language::English,
+            _ if asks_for_english(&parts.uri) => Language::English,
             _ => Language::Russian,
         };
         let address = remote_ip(parts.extensions.get::<ConnectInfo<Remote>>().cloned());
@@ -165,6 +167,23 @@ impl Visit {
             response.headers_mut().append(header::SET_COOKIE, text);
         }
     }
+}
+
+/// Returns true for a link from the English site to one of its pages that read the language's cookie. The pages under
+/// `/public` are cached for everybody, so they can neither read that cookie nor set it.
+fn asks_for_english(uri: &Uri) -> bool {
+    matches!(crate::error::visitors_home(uri.path()), Some("/status" | "/open"))
+        && uri.query().is_some_and(|query| query.split('&').any(|parameter| parameter == "lang=en"))
+}
+
+/// Middleware that keeps the language of such a link for the forms that follow it.
+pub async fn keep_language(visit: Visit, request: Request, next: Next) -> Response {
+    let is_asked = asks_for_english(request.uri());
+    let mut response = next.run(request).await;
+    if is_asked {
+        visit.set_language_cookie(&mut response, Language::English);
+    }
+    response
 }
 
 pub fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {

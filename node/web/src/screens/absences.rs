@@ -134,11 +134,11 @@ async fn save(signed: SignedIn, Form(form): Form<Fields>) -> PageResult<Redirect
         substitute: form.substitute,
     };
     signed.call(request).await?;
-    Ok(Redirect::to(&url_with(PATH, &[("office", &form.office)])))
+    Ok(page::saved(&url_with(PATH, &[("office", &form.office)])))
 }
 
 async fn remove(signed: SignedIn, Form(form): Form<Fields>) -> PageResult<Redirect> {
     let meta = forms::meta(&form.request, 0);
     signed.call(v1::RemoveAbsenceRequest { meta, person_id: form.person, first_day: form.first_day }).await?;
-    Ok(Redirect::to(&url_with(PATH, &[("office", &form.office)])))
+    Ok(page::saved(&url_with(PATH, &[("office", &form.office)])))
 }

@@ -205,7 +205,7 @@ async fn set_second_factor(signed: SignedIn, Form(form): Form<SecondFactor>) -> 
         }
         false => wrong_password(&signed, at_field(at_field(error, "phone", "phone"), "old_code", "old_code"), "password"),
     })?;
-    Ok(Redirect::to("/account").into_response())
+    Ok(page::saved("/account").into_response())
 }
 
 #[cfg(test)]

@@ -123,7 +123,7 @@ async fn list(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Html>
         (table(l, "received", l.t("Ждут решения", "Awaiting a decision"), &received))
         (table(l, "to-issue", l.t("Выдайте решение заявителю", "Issue the decision to the applicant"), &Vec::from_iter(&to_issue)))
         @if !found.next_page_token.is_empty() {
-            p { (l.t("Это не все комплекты. ", "These are not all the sets. ")) a href=(url_with("/authority", &[("after", &found.next_page_token)])) { (l.t("Показать следующие", "Show the next ones")) } }
+            p { (l.t("Это не все комплекты. ", "These are not all the sets. ")) a href=(url_with("/authority", &[("after", &found.next_page_token)])) { (l.t("Показать следующие", "Show more")) } }
         }
     };
     Ok(page::full(&signed, title, content))

@@ -249,7 +249,7 @@ async fn stop_waiting(signed: SignedIn, Path(id): Path<uuid::Uuid>, form: Posted
     let meta = form.meta();
     let stop = v1::StopWaitingRequest { meta, case_id: id.to_string(), reason: form.text("reason") };
     signed.call(stop).await.map_err(PageError::placed)?;
-    Ok(Redirect::to(&format!("/cases/{id}")))
+    Ok(page::saved(&format!("/cases/{id}")))
 }
 
 #[cfg(test)]

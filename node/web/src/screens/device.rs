@@ -32,7 +32,7 @@ async fn show(visit: Visit, Query(prefill): Query<Prefill>) -> Html {
             (choice("kind", l.t("Что это", "What it is"), &prefill.kind, kinds))
             (field(Field { name: "name", value: &prefill.name, label: l.t("Имя устройства", "Its name"), required: true, focus: true, ..Field::default() }))
             (field(Field { name: "code", value: &prefill.code, label: l.t("Код", "Code"), required: true, ..Field::default() }))
-            button { (l.t("Подключить", "Enrol")) }
+            button { (l.t("Подключить", "Connect")) }
         }
     };
     page::bare(l, l.t("Это устройство", "This device"), content)

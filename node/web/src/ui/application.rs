@@ -3,7 +3,7 @@
 //! A control's name and id are `a.<path>`. The buttons that add and remove rows submit the page, so the handler
 //! calls [`read`] and renders the form again.
 
-use super::Language;
+use super::{Language, english};
 use maud::{Html, html};
 use okno_application::{Answers, Field, FieldType, Form, MAX_ROWS, Problem};
 use serde_json::Value;
@@ -41,7 +41,7 @@ pub fn inputs(l: Language, form: &Form, answers: &Answers, problems: &[Problem])
                     }
                 }
             }
-            (inputs.fields(&form.fields, answers, ""))
+            (inputs.fields(&english::choices(l, form).fields, answers, ""))
         }
     }
 }
@@ -71,7 +71,7 @@ pub fn is_control(name: &str) -> bool {
 
 /// Renders the filled-in answers for reading.
 pub fn view(l: Language, form: &Form, answers: &Answers) -> Html {
-    let lines = okno_application::lines(form, answers, l == Language::English);
+    let lines = okno_application::lines(&english::choices(l, form), answers, l == Language::English);
     html! {
         @if lines.is_empty() { p.nothing { (l.t("Заявление не заполнено.", "The application is not filled in.")) } }
         @else {
@@ -201,7 +201,7 @@ impl Inputs<'_> {
     fn notes(&self, field: &Field, path: &str) -> (Option<String>, Html) {
         let l = self.l;
         let hint = match field.kind {
-            _ if !field.hint.is_empty() => field.hint.clone(),
+            _ if !field.hint.is_empty() => english::text(l, &field.hint).to_owned(),
             FieldType::Date => l.t("ДД.ММ.ГГГГ", "DD.MM.YYYY").to_owned(),
             FieldType::Money => l.t("В рублях", "In roubles").to_owned(),
             FieldType::Coordinates => l
@@ -211,7 +211,7 @@ impl Inputs<'_> {
                 )
                 .to_owned(),
             _ if !field.example.is_empty() && field.choices.is_empty() => {
-                format!("{} {}", l.t("Например:", "For example:"), field.example)
+                format!("{} {}", l.t("Например:", "For example:"), english::text(l, &field.example))
             }
             _ => String::new(),
         };
@@ -274,8 +274,8 @@ impl Inputs<'_> {
                     select id=(name) name=(name) aria-required=[required] aria-invalid=[invalid] aria-describedby=[described] {
                         option value="" { "—" }
                         @for (value, label) in self.choices(field, std::slice::from_ref(&text)) {
-                            // Choices have no English labels, but their values are often English words.
-                            @let is_word = field.kind == FieldType::Choice && value != label && value.starts_with(|letter: char| letter.is_ascii_lowercase());
+                            // A region's own choice has no English, but its value is often an English word.
+                            @let is_word = !label.is_ascii() && value.starts_with(|letter: char| letter.is_ascii_lowercase());
                             option value=(value) selected[value == text] { @if is_word && self.l == Language::English { (value) ": " } (label) }
                         }
                     }
@@ -406,9 +406,10 @@ mod tests {
     ];
 
     #[test]
-    fn an_english_page_shows_the_values_of_russian_choices() {
+    fn an_english_page_translates_a_choice_or_else_shows_its_value() {
         let page = |l| inputs(l, &form(), &Answers::new(), &[]).into_string();
-        assert!(page(Language::English).contains(">flat: Квартира<"));
+        assert!(page(Language::English).contains(">Flat<"));
+        assert!(page(Language::English).contains(">plot: Участок<"));
         assert!(page(Language::Russian).contains(">Квартира<"));
     }
 

@@ -57,7 +57,7 @@ pub fn ticket(l: Language, state: TicketState) -> &'static str {
         TicketState::Called => l.t("Вызван", "Called"),
         TicketState::InService => l.t("На приёме", "In service"),
         TicketState::Finished => l.t("Завершён", "Finished"),
-        TicketState::PutOff => l.t("Отложен", "Put off"),
+        TicketState::PutOff => l.t("Отложен", "On hold"),
         TicketState::Closed => l.t("Закрыт", "Closed"),
         TicketState::Unspecified => "",
     }
@@ -117,9 +117,10 @@ pub fn notices(l: Language, active: &[Notice]) -> Html {
     }
 }
 
-/// Formats a sum in kopecks, such as `1 500,00 руб.`.
-pub fn roubles(kopecks: u64) -> String {
-    okno_client::money::roubles(i64::try_from(kopecks).unwrap_or(i64::MAX))
+/// Formats a sum in kopecks, such as `1 500,00 руб.` or `1 500.00 RUB`.
+pub fn roubles(l: Language, kopecks: impl TryInto<i64>) -> String {
+    let russian = okno_client::money::roubles(kopecks.try_into().unwrap_or(i64::MAX));
+    if l == Language::English { russian.replace(',', ".").replace("руб.", "RUB") } else { russian }
 }
 
 /// Lists the names of the documents that a case lacks.

@@ -1,6 +1,7 @@
 //! The components that pages are built from, in Russian and English.
 
 pub mod application;
+pub mod english;
 pub mod failure;
 pub mod hours;
 pub mod labels;

@@ -8,6 +8,7 @@ use crate::{
     screens::office::banner::LinkBanner,
     visit::SignedIn,
 };
+use axum::response::Redirect;
 use maud::{DOCTYPE, Html, html};
 
 /// The styles and scripts that a page loads.
@@ -94,6 +95,27 @@ pub fn figures(signed: &SignedIn, title: &str, content: Html) -> Html {
     document(signed.l, title, Kind::Figures, staff_body(signed, content))
 }
 
+/// The query parameter with which a staff's page confirms a change.
+const SAVED: &str = "saved=true";
+
+/// Returns the address at which a staff's page confirms that a change is saved. `address` may have a query and an anchor.
+pub fn saved_at(address: &str) -> String {
+    let (page, anchor) = address.split_at(address.find('#').unwrap_or(address.len()));
+    if is_saved(page) {
+        return address.to_owned();
+    }
+    format!("{page}{}{SAVED}{anchor}", if page.contains('?') { '&' } else { '?' })
+}
+
+/// Leads to [`saved_at`].
+pub fn saved(address: &str) -> Redirect {
+    Redirect::to(&saved_at(address))
+}
+
+fn is_saved(address: &str) -> bool {
+    address.split(['?', '&']).any(|parameter| parameter == SAVED)
+}
+
 fn staff_body(signed: &SignedIn, content: Html) -> Html {
     let l = signed.l;
     let path = signed.visit.path.split('?').next().unwrap_or_default();
@@ -104,7 +126,7 @@ fn staff_body(signed: &SignedIn, content: Html) -> Html {
     let (tasks, at_tasks) = (line.count(), path == "/tasks");
     html! {
         body data-live=[working.then_some("/live")] {
-            a.skip href="#main" { (l.t("К содержанию", "To the content")) }
+            a.skip href="#main" { (l.t("К содержанию", "Skip to the content")) }
             header {
                 a.brand href="/" { (l.t("Окно", "Okno")) }
                 nav aria-label=(l.t("Разделы", "Sections")) {
@@ -132,9 +154,18 @@ fn staff_body(signed: &SignedIn, content: Html) -> Html {
             p #line-said.unseen role="status" { (line.announcement) }
             div #notices aria-live="polite" {}
             @if officer { section #strip aria-label=(l.t("Очередь", "Queue")) {} }
-            main #main tabindex="-1" { (content) }
+            main #main tabindex="-1" {
+                (content)
+                @if is_saved(&signed.visit.path) { div #saved.unprinted { (super::parts::note(l, true, l.t("Изменения сохранены", "Your changes are saved"))) } }
+            }
             @if let Some(name) = look.own_name(l) { footer.owner { (name) } }
             p #offline hidden role="alert" { (l.t("Нет связи. Введённое сохранится, страница продолжит сама.", "No connection. What you typed is kept; the page goes on by itself.")) }
         }
     }
+}
+
+#[test]
+fn a_confirmation_keeps_the_query_and_the_anchor() {
+    assert_eq!(saved_at("/cases/1#papers"), "/cases/1?saved=true#papers");
+    assert_eq!(saved_at(&saved_at("/head/absences?office=a")), "/head/absences?office=a&saved=true");
 }

@@ -156,7 +156,7 @@ pub fn offline_section(l: Language, id: &str, title: &str) -> Html {
     html! {
         section.panel.unprinted id=(id) {
             h2 { (title) }
-            p.waits { (l.t("Будет доступно, когда появится связь.", "Available when the line is back.")) }
+            p.waits { (l.t("Будет доступно, когда появится связь.", "Available when the connection is back.")) }
         }
     }
 }

@@ -14,7 +14,7 @@ pub fn page(l: Language, title: &str, class: &str, content: Html) -> Html {
     visitors(l, title, class, None, lost, content)
 }
 
-/// Builds the address of a page under `/public`, which carries the language. It omits empty parameters.
+/// Builds the address of a page of the site, which carries the language. It omits empty parameters.
 pub fn link(l: Language, path: &str, params: &[(&str, &str)]) -> String {
     let language = [("lang", l.t("", "en"))];
     let params: Vec<_> = params.iter().chain(&language).filter(|(_, value)| !value.is_empty()).collect();
@@ -73,7 +73,7 @@ pub(super) fn header(l: Language, look: &Look) -> Html {
     let other = l.other();
     html! {
         header.masthead {
-            a.skip href="#main" { (l.t("К содержанию", "To the content")) }
+            a.skip href="#main" { (l.t("К содержанию", "Skip to the content")) }
             div.switches {
                 a href=(link(l, sight::PATH, &[("to", back)])) rel="nofollow" { (icon("eye")) (l.t("Для слабовидящих", "Low vision")) }
                 form method="post" action="/language" {
@@ -84,8 +84,7 @@ pub(super) fn header(l: Language, look: &Look) -> Html {
             a.wordmark href=(link(l, "/public", &[])) { (wordmark(l, look)) }
             nav aria-label=(l.t("Разделы", "Sections")) {
                 @for (own, words) in sections {
-                    @let address = if own == "/status" { own.to_owned() } else { link(l, own, &[]) };
-                    a href=(address) aria-current=[path.starts_with(own).then_some("true")] { (words) }
+                    a href=(link(l, own, &[])) aria-current=[path.starts_with(own).then_some("true")] { (words) }
                 }
             }
         }
@@ -108,9 +107,9 @@ pub(super) fn footer(l: Language, look: &Look) -> Html {
                 }
             }
             ul {
-                li { a href="/mark" { (l.t("Оценка качества", "Rate our work")) } }
+                li { a href=(link(l, "/mark", &[])) { (l.t("Оценка качества", "Rate our work")) } }
                 li { a href=(link(l, "/public/figures", &[])) { (l.t("Цифры и открытые данные", "Numbers and open data")) } }
-                li { a href="/open" { (l.t("Открытые реестры", "Public registers")) } }
+                li { a href=(link(l, "/open", &[])) { (l.t("Открытые реестры", "Public registers")) } }
             }
         }
     }

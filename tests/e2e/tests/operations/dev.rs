@@ -247,6 +247,13 @@ async fn check_first_pages(entrance: &str) {
         browser.see("main tbody tr", row).await;
         assert_eq!(browser.text("main .bad, main .sign, main [role=alert]").await, "", "{id}");
     }
+    for (id, language) in
+        [("lipova", "ru"), ("berezina", "ru"), ("lipova", "en"), ("sosnin", "en"), ("sosnin", "ru")]
+    {
+        browser.go(&format!("{entrance}/{language}/{id}")).await;
+        check_menu(&browser).await;
+    }
+    browser.go(&format!("{entrance}/ru/sosnin")).await;
     let today = office_today();
     let mut period = browser.client.current_url().await.unwrap().join("/head/period").unwrap();
     let [from, to] =
@@ -259,6 +266,22 @@ async fn check_first_pages(entrance: &str) {
     browser.go(&format!("{entrance}/en")).await;
     browser.see("#staff li", "Start here").await;
     browser.see("#sample", "0000 777777").await;
+}
+
+/// The menu fits one row with its counts. Each page of that row has at most one main button, which is in view.
+async fn check_menu(browser: &Browser) {
+    const IS_TIDY: &str =
+        "const main = [...document.querySelectorAll(':is(main, #strip) :is(button, .button):not(.unseen)')]
+            .filter((one) => one.checkVisibility() && getComputedStyle(one).color === 'rgb(255, 255, 255)');
+        return [...document.querySelectorAll('nav > a #count-inbox')].every((count) => count.textContent)
+            && document.querySelector('header').offsetHeight < 60
+            && main.length <= 1 && main.every((one) => one.getBoundingClientRect().bottom <= innerHeight)";
+    let script =
+        "return [...document.querySelectorAll('header nav > a:not([hidden])')].map((one) => one.href)";
+    for page in browser.client.execute(script, Vec::new()).await.unwrap().as_array().unwrap() {
+        browser.go(page.as_str().unwrap()).await;
+        browser.until("one row of the menu, and one main button in view", IS_TIDY, Vec::new()).await;
+    }
 }
 
 /// Checks what no first page shows yet.

@@ -43,6 +43,8 @@ async fn a_lost_passport_is_parked_corrected_and_owes_the_same_everywhere() {
     clerk.proceed().await;
     clerk.back();
     clerk.press("Отложить приём").await;
+    clerk.menu("/desk").await;
+    clerk.see("#parked-latest", "Паспорт");
     clerk.press("Примерова").await;
 
     // Two clerks open the parked reception. The slower one is told.

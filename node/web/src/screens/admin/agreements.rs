@@ -134,7 +134,7 @@ async fn show(admin: SignedIn, Path(code): Path<String>) -> PageResult<Html> {
             (request())
             input type="hidden" name="seen" value=(record_digest(&own));
             (fields(l, &own, &services, &kinds))
-            button { (l.t("Сохранить", "Save")) }
+            div.save { button { (l.t("Сохранить", "Save")) } }
         } }
     };
     Ok(admin.page(&title, content))

@@ -83,7 +83,7 @@ fn fields(l: Language, region: &str, own: &v1::Calendar) -> Html {
                 ..Field::default()
             }))
         }
-        (field(Field { name: "short_days", label: l.t("Сокращённые дни", "Short days"), value: &short_days, hint: l.t("Через запятую", "Between commas"), ..Field::default() }))
+        (field(Field { name: "short_days", label: l.t("Сокращённые дни", "Short days"), value: &short_days, hint: l.t("Через запятую", "Separated by commas"), ..Field::default() }))
         (field(Field {
             name: "provisional",
             label: l.t("Почему календарь предварительный", "Why the calendar is provisional"),
@@ -145,7 +145,7 @@ async fn show(admin: SignedIn, Query(which): Query<Which>) -> PageResult<Html> {
             (request())
             input type="hidden" name="seen" value=(super::record_digest(&stored.clone().unwrap_or_default()));
             (fields(l, region, &own))
-            button { (l.t("Показать изменения", "Show the changes")) }
+            div.save { button { (l.t("Показать изменения", "Show the changes")) } }
         }
     };
     let content = html! {

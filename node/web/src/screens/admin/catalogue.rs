@@ -257,7 +257,7 @@ pub async fn preview(admin: &SignedIn, mut files: Vec<File>) -> PageResult<Html>
         form method="post" action="/admin/catalogue/load" enctype="multipart/form-data" {
             (request())
             input type="hidden" name="files" value=(serde_json::to_string(&files).unwrap_or_default());
-            @if !checked.risks.is_empty() { p { label { input type="checkbox" name="confirm" required; " " (l.t("Всё равно загрузить", "Load nevertheless")) } } }
+            @if !checked.risks.is_empty() { p { label { input type="checkbox" name="confirm" required; " " (l.t("Всё равно загрузить", "Load anyway")) } } }
             @if new.len() + changed.len() > 0 { button { (l.t("Загрузить", "Load")) } " " }
             a.button.second href="/admin/catalogue" { (l.t("Не загружать", "Do not load")) }
         }

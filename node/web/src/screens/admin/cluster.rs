@@ -42,7 +42,7 @@ async fn render(visit: &Visit) -> PageResult<Html> {
     let groups = advice::by_kind(&alarms.alarms);
     let urgent = alarms.alarms.iter().any(is_urgent);
     Ok(html! {
-        @if healthy { (note(l, true, l.t("Всё работает, делать ничего не нужно.", "Everything works, nothing is to be done."))) }
+        @if healthy { (note(l, true, l.t("Всё работает, делать ничего не нужно.", "Everything works. No action is needed."))) }
         @else if status.leader == 0 { (note(l, false, l.t("Система сейчас ничего не записывает. Приём продолжится сам, когда серверы договорятся.", "The system writes nothing now. Work goes on by itself when the servers agree."))) }
         @else if urgent { (note(l, false, l.t("Есть срочная неполадка. Ниже сказано, что делать.", "There is an urgent problem. What to do is shown below."))) }
         @else { (note(l, false, l.t("Приём идёт, но есть о чём позаботиться.", "Work goes on, but something needs care."))) }

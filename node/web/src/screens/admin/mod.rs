@@ -14,6 +14,7 @@ mod office_servers;
 mod offices;
 mod people;
 mod queue;
+mod queue_days;
 mod queue_form;
 mod records;
 mod scanner;
@@ -61,7 +62,7 @@ impl SignedIn {
             }
             if error.is(reason::WORKSTATION_TAKEN) {
                 let at = |name: &str| error.details.get(name).cloned().unwrap_or_default();
-                let message = self.l.t("Стоит у окна", "Stands at window");
+                let message = self.l.t("Стоит у окна", "Assigned to window");
                 let message = format!("{message} {}, {}", at("window"), at("office"));
                 error = error.with_field("window.workstation", message);
             }
@@ -83,7 +84,7 @@ impl SignedIn {
                 l.t("Окна, устройства и реквизиты", "Windows, devices and details"),
             ),
             ("/admin/queue", "office", l.t("Часы работы и очередь", "Opening hours and the queue")),
-            ("/admin/machines/one", "office", l.t("Офисный сервер", "Office machine")),
+            ("/admin/machines/one", "office", l.t("Офисный сервер", "Office server")),
         ];
         self.page(&office.name, html! {
             h1 { (office.name) }
@@ -100,7 +101,7 @@ impl SignedIn {
     fn confirm_page(&self, urls: [&str; 2], fields: &Posted, message: &str, button: &str) -> Response {
         let l = self.l;
         let content = html! {
-            h1 { (l.t("Там ждут люди", "People are waiting there")) }
+            h1 { (l.t("Там ждут люди", "This affects visitors")) }
             (note(l, false, message))
             form method="post" action=(urls[0]) {
                 @for (name, value) in &fields.0 { input type="hidden" name=(name) value=(value); }
@@ -127,7 +128,7 @@ impl Done {
             "saved" => l.t("Сохранено", "Saved"),
             "removed" => l.t("Удалено", "Removed"),
             "revoked" => l.t("Права отозваны", "Rights revoked"),
-            "closed" => l.t("Вход закрыт", "Access closed"),
+            "closed" => l.t("Вход закрыт", "Access blocked"),
             "loaded" => l.t("Каталог загружен", "The catalogue was loaded"),
             _ => return html! {},
         };

@@ -68,7 +68,7 @@ fn stored(l: Language, rules: &DocumentMut, occasion: &str) -> PageResult<Texts>
 
 async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Html> {
     let (l, rules) = (admin.l, rules(&admin).await?);
-    let title = l.t("Тексты уведомлений", "Texts of notices");
+    let title = l.t("Тексты уведомлений", "Notice texts");
     let content = html! {
         h1 { (title) }
         (done.note(l))

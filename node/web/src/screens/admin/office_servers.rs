@@ -34,7 +34,7 @@ async fn list(admin: SignedIn) -> PageResult<Html> {
         .collect();
     // Sort offices that need attention first: offline ones, then others that have a server.
     rows.sort_by_key(|(_, servers)| (servers.alone_since.is_none(), servers.machines.is_empty()));
-    let title = l.t("Офисные серверы", "Office machines");
+    let title = l.t("Офисные серверы", "Office servers");
     let content = html! {
         h1 { (title) }
         p.subject { (l.t("Со своим сервером офис работает и без связи с центром.", "With a machine of its own an office works without its line.")) }
@@ -68,7 +68,7 @@ async fn one(admin: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {
             (office_server::retire_form(l, &servers))
         }
         @if !servers.machines.is_empty() {
-            h2 { (l.t("Все серверы этого офиса", "All machines of this office")) }
+            h2 { (l.t("Все серверы этого офиса", "All servers of this office")) }
             table #generations {
                 (columns(l, &[
                     Column::Text("№", "№"), Column::Text("Состояние", "State"), Column::Text("С какого времени", "Since"),
@@ -102,7 +102,7 @@ fn invite_form(l: Language, office: &str, servers: &v1::OfficeMachines) -> Html 
         input type="hidden" name="code" value=(okno_client::new_code(CODE_LEN));
     };
     let (summary, button) =
-        (l.t("Подключить новый сервер", "Invite a new machine"), l.t("Да, выдать код", "Yes, give a code"));
+        (l.t("Подключить новый сервер", "Invite a new server"), l.t("Да, выдать код", "Yes, give a code"));
     office_server::confirm_form(summary, consequence, "/admin/machines/invite", button, fields)
 }
 
@@ -131,7 +131,7 @@ async fn invite(admin: SignedIn, fields: Posted) -> PageResult<Html> {
         })
         .await?;
     let secret = Secret {
-        title: l.t("Подключение офисного сервера", "Connecting an office machine"),
+        title: l.t("Подключение офисного сервера", "Connecting an office server"),
         facts: vec![(l.t("Офис", "Office"), office.name.as_str())],
         label: l.t("Код", "Code"),
         code,
@@ -149,5 +149,5 @@ async fn admit(admin: SignedIn, fields: Posted) -> PageResult<Redirect> {
     let generation = fields.get("generation").parse().map_err(|_| PageError::not_found(admin.l))?;
     let meta = fields.meta();
     admin.put(v1::AdmitMachineRequest { meta, office: office.to_owned(), generation }).await?;
-    Ok(Redirect::to(&path(office)))
+    Ok(page::saved(&path(office)))
 }

@@ -39,7 +39,7 @@ async fn list(admin: SignedIn, Query(done): Query<Done>) -> PageResult<Html> {
         h1 { (l.t("Офисы и окна", "Offices and windows")) }
         (done.note(l))
         div.bar { (filter_box(l, "#offices"))
-            a href="/admin/devices" { (l.t("Устройства", "Devices")) } a href="/admin/machines" { (l.t("Серверы офисов", "Office machines")) }
+            a href="/admin/devices" { (l.t("Устройства", "Devices")) } a href="/admin/machines" { (l.t("Серверы офисов", "Office servers")) }
             a.button href="/admin/offices/add" { (l.t("Добавить офис", "Add an office")) } }
         table {
             (columns(l, &[
@@ -94,14 +94,14 @@ fn detail_fields(
         ),
         (
             "office.details.inn",
-            "ИНН",
+            l.t("ИНН", "INN"),
             l.t("10 цифр, последняя — контрольная", "10 digits, the last of which is a check digit"),
             &mut details.inn,
         ),
-        ("office.details.kpp", "КПП", l.t("9 знаков", "9 characters"), &mut details.kpp),
+        ("office.details.kpp", l.t("КПП", "KPP"), l.t("9 знаков", "9 characters"), &mut details.kpp),
         (
             "office.details.ogrn",
-            "ОГРН",
+            l.t("ОГРН", "OGRN"),
             l.t("13 цифр, последняя — контрольная", "13 digits, the last of which is a check digit"),
             &mut details.ogrn,
         ),
@@ -127,7 +127,7 @@ fn detail_fields(
         (
             "office.details.contract.services",
             l.t("Услуги по договору", "The contract's services"),
-            l.t("Коды через запятую. Пусто — все", "Codes between commas. Empty: all"),
+            l.t("Коды через запятую. Пусто — все", "Codes, separated by commas. Empty: all"),
             &mut contract.services,
         ),
     ]
@@ -295,7 +295,7 @@ async fn one(admin: SignedIn, Query(code): Query<Code>, Query(done): Query<Done>
             (request())
             input type="hidden" name="seen" value=(record_digest(&office));
             (form(l, &office, false))
-            button { (l.t("Сохранить", "Save")) }
+            div.save { button { (l.t("Сохранить", "Save")) } }
         }
         details { summary { (l.t("Удалить офис", "Remove the office")) }
             p { (l.t("Сначала удалите его окна и переведите сотрудников.", "First remove its windows and move its people.")) }
@@ -328,7 +328,7 @@ async fn remove(admin: SignedIn, fields: Posted) -> PageResult {
                 ["/admin/offices/remove", &address(&code)],
                 &fields,
                 &format!("{label} {expected}"),
-                l.t("Всё равно удалить офис", "Remove the office all the same"),
+                l.t("Всё равно удалить офис", "Remove the office anyway"),
             ));
         }
     }

@@ -37,12 +37,12 @@ async fn list(admin: SignedIn, Query(done): Query<Done>, Form(find): Form<Find>)
     let l = admin.l;
     let rows = rows(&admin, &find.find).await?;
     let content = html! {
-        h1 { (l.t("Сотрудники", "People")) }
+        h1 { (l.t("Сотрудники", "Staff")) }
         (done.note(l))
         div.bar {
             form.inline method="post" action="/admin/people" role="search" data-personal {
                 div.field {
-                    label for="find" { (l.t("Найти", "Find")) }
+                    label for="find" { (l.t("Сотрудник", "Name")) }
                     input #find name="find" type="search" value=(find.find) data-find="/admin/people/list" data-into="#people" autocomplete="off" spellcheck="false";
                 }
                 button.second { (l.t("Найти", "Find")) }
@@ -51,7 +51,7 @@ async fn list(admin: SignedIn, Query(done): Query<Done>, Form(find): Form<Find>)
         }
         div #people { (rows) }
     };
-    Ok(admin.page(l.t("Сотрудники", "People"), content))
+    Ok(admin.page(l.t("Сотрудники", "Staff"), content))
 }
 
 async fn fragment(admin: SignedIn, Form(find): Form<Find>) -> PageResult<Html> {
@@ -89,7 +89,7 @@ async fn rows(admin: &SignedIn, find: &str) -> PageResult<Html> {
         @else {
             table {
                 (columns(l, &[
-                    Column::Text("Сотрудник", "Person"), Column::Text("Имя для входа", "Name to sign in"), Column::Text("Роль", "Role"),
+                    Column::Text("Сотрудник", "Person"), Column::Text("Имя для входа", "User name"), Column::Text("Роль", "Role"),
                     Column::Text("Офисы", "Offices"), Column::Text("Вход", "Access"),
                 ]))
                 tbody { @for person in rows.iter().take(ROWS_MAX) {
@@ -146,7 +146,7 @@ async fn form(
     Ok(html! {
         (field(Field { name: "person.name", label: l.t("Фамилия, имя, отчество", "Name"), value: &person.name, required: true, focus: adding, ..Field::default() }))
         @if adding {
-            (field(Field { name: "person.id", label: l.t("Имя для входа", "Name to sign in"), hint: l.t("Пусто — сделаем из фамилии: obraztsova", "Empty: made from the last name, such as obraztsova"), ..Field::default() }))
+            (field(Field { name: "person.id", label: l.t("Имя для входа", "User name"), hint: l.t("Пусто — сделаем из фамилии: obraztsova", "Empty: made from the last name, such as obraztsova"), ..Field::default() }))
         } @else { input type="hidden" name="person.id" value=(person.person_id); }
         (choice("person.role", l.t("Роль", "Role"), &person.role, roles))
         (field(Field { name: "person.position.post", label: l.t("Должность", "Post"), value: &position.post, hint: l.t("Печатается рядом с подписью", "It is printed beside the signature"), ..Field::default() }))
@@ -175,7 +175,7 @@ async fn add(admin: SignedIn) -> PageResult<Html> {
             (request())
             input type="hidden" name="code" value=(okno_client::new_code(PASSWORD_LEN));
             (inputs)
-            button { (l.t("Добавить и выдать пароль", "Add and give a password")) }
+            button { (l.t("Добавить и выдать пароль", "Add and set a password")) }
         }
     };
     Ok(admin.page(l.t("Новый сотрудник", "A new person"), content))
@@ -249,7 +249,7 @@ async fn issue_password(
         title: l.t("Временный пароль", "Temporary password"),
         facts: vec![
             (l.t("Сотрудник", "Person"), &person.name),
-            (l.t("Имя для входа", "Name to sign in"), &person.person_id),
+            (l.t("Имя для входа", "User name"), &person.person_id),
         ],
         label: l.t("Пароль", "Password"),
         code,
@@ -297,30 +297,30 @@ async fn one(admin: SignedIn, Query(id): Query<Id>, Query(done): Query<Done>) ->
             }
             div.panel {
                 h2 { (l.t("Вход в систему", "Access")) }
-                p { (l.t("Имя для входа: ", "Name to sign in: ")) strong { (person.person_id) } }
+                p { (l.t("Имя для входа: ", "User name: ")) strong { (person.person_id) } }
                 p { (access(l, account.as_ref(), offset)) }
                 @if account.as_ref().is_some_and(|account| account.locked_until.is_some()) {
-                    form.act method="post" action="/admin/people/unlock" { (of()) button { (l.t("Снять запрет после неверных попыток", "Lift the lock after wrong tries")) } }
+                    form.act method="post" action="/admin/people/unlock" { (of()) button.second { (l.t("Снять запрет после неверных попыток", "Unlock the account")) } }
                 }
                 @if own { p { a href="/account" { (l.t("Сменить свой пароль", "Change your own password")) } } }
                 @else {
                     (note(l, false, l.t("Новый пароль отменяет прежний пароль, коды из приложения и привязку к Госуслугам и снимает запрет после неверных попыток. Открытые сеансы закончатся.", "A new password ends the old one, the second factor, the link to ESIA and a lock after wrong tries. Open sessions end.")))
                     form.act method="post" action="/admin/people/password" {
                         (of()) input type="hidden" name="code" value=(okno_client::new_code(PASSWORD_LEN));
-                        button { @if account.is_some() { (l.t("Выдать новый пароль", "Give a new password")) } @else { (l.t("Выдать пароль", "Give a password")) } }
+                        button.second { @if account.is_some() { (l.t("Выдать новый пароль", "Reset the password")) } @else { (l.t("Выдать пароль", "Set a password")) } }
                     }
                     @if let Some(account) = account.as_ref().filter(|account| admin.visit.app.settings.esia || account.esia_oid != 0) {
                         @let oid = if account.esia_oid == 0 { String::new() } else { account.esia_oid.to_string() };
                         form method="post" action="/admin/people/esia" {
                             (of())
                             (field(Field { name: "oid", label: l.t("Номер записи на Госуслугах", "Number in ESIA"), value: &oid, digits: true, hint: l.t("Сотрудник видит его, когда пробует войти через Госуслуги. Пусто — отвязать", "The person sees it on trying to sign in through ESIA. Empty: no link"), ..Field::default() }))
-                            button { (l.t("Сохранить привязку", "Save the link")) }
+                            button.second { (l.t("Сохранить привязку", "Save the link")) }
                         }
                     }
                     @if account.is_some() {
-                        details { summary { (l.t("Закрыть вход", "Close the access")) }
+                        details { summary { (l.t("Закрыть вход", "Block access")) }
                             p { (l.t("Человек сразу выйдет из системы и не сможет войти, пока вы не выдадите новый пароль.", "The person is signed out at once and stays out until you give a new password.")) }
-                            form.act method="post" action="/admin/people/close" { (of()) button.danger { (l.t("Закрыть вход", "Close the access")) } }
+                            form.act method="post" action="/admin/people/close" { (of()) button.danger { (l.t("Закрыть вход", "Block access")) } }
                         }
                     }
                     details { summary { (l.t("Удалить сотрудника", "Remove the person")) }

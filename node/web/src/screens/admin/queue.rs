@@ -130,7 +130,7 @@ async fn save(admin: SignedIn, fields: Posted) -> PageResult {
                 ["/admin/queue", &url_with("/admin/queue", &[("office", &office)])],
                 &fields,
                 &message,
-                l.t("Всё равно убрать", "Remove it all the same"),
+                l.t("Всё равно убрать", "Remove it anyway"),
             ));
         }
     }
@@ -155,7 +155,7 @@ async fn save(admin: SignedIn, fields: Posted) -> PageResult {
                 ["/admin/queue", &url_with("/admin/queue", &[("office", &office)])],
                 &fields,
                 &message,
-                l.t("Всё равно сохранить", "Save them all the same"),
+                l.t("Всё равно сохранить", "Save anyway"),
             ));
         }
     }

@@ -1,6 +1,6 @@
 //! Renders and parses the queue settings form. Settings that the form does not display are left unchanged.
 
-use super::{fields::letter, filter_box};
+use super::{fields::letter, filter_box, queue_days};
 use crate::{prelude::*, screens::names};
 use okno_client::v1::{DayHours, PriorityCategory, QueueSettings, ServiceGroup, ServiceSlots};
 
@@ -24,19 +24,19 @@ macro_rules! numbers {
 }
 
 const WAITING: [NumericSetting; 9] = numbers! {
-    norm_minutes: "Норма ожидания, мин" "Norm of waiting, min";
+    norm_minutes: "Норма ожидания, мин" "Target waiting time, min";
     fairness_minutes: "Льготники и записавшиеся обгоняют не больше чем на, мин" "Priority and bookings get ahead by at most, min";
-    calls_before_no_show: "Вызовов, прежде чем отметить «не пришёл»" "Calls before “did not come”";
-    put_off_minutes_max: "Отложить талон не дольше чем на, мин" "A ticket is put off for at most, min";
-    put_offs_max: "Сколько раз можно отложить один талон" "Times one ticket can be put off";
-    break_minutes_max: "Перерыв у окна не дольше, мин" "A window's break is at most, min";
-    unattended_grace_seconds: "Компьютер окна пропал: вызванный вернётся в очередь через, с" "Computer lost: who was called goes back to the queue after, s";
+    calls_before_no_show: "Вызовов, прежде чем отметить «не пришёл»" "Calls before a no-show";
+    put_off_minutes_max: "Отложить талон не дольше чем на, мин" "Longest hold of a ticket, min";
+    put_offs_max: "Сколько раз можно отложить один талон" "Times a ticket can be put on hold";
+    break_minutes_max: "Перерыв у окна не дольше, мин" "Longest break at a window, min";
+    unattended_grace_seconds: "Компьютер окна пропал: вызванный вернётся в очередь через, с" "If a window's computer is lost, its visitor rejoins the queue after, s";
     close_after_minutes: "После закрытия ещё принимаем, мин" "Visitors are served after closing for, min";
     kiosk_pause_seconds: "Пауза между одинаковыми талонами, секунд (0 — без паузы)" "A kiosk does not repeat a ticket within, s (0: it does)";
 };
 
 const BOOKING: [NumericSetting; 7] = numbers! {
-    booking.step_minutes: "Шаг записи, мин" "Step between slots, min";
+    booking.step_minutes: "Шаг записи, мин" "Interval between slots, min";
     booking.walk_in_percent: "Время окон для посетителей без записи, %" "Share of the windows' time for walk-in visitors, %";
     booking.horizon_days: "Запись открыта вперёд на, дней" "Days that can be booked ahead";
     booking.early_minutes: "Отметиться можно заранее за, мин" "Check in before the slot, min";
@@ -58,12 +58,12 @@ const DAYS: [(&str, &str); 7] = [
 /// The number of blank table rows for new entries.
 const BLANK_ROWS: usize = 2;
 
-fn clock(parse_time: u32) -> String {
-    format!("{}:{:02}", parse_time / 60, parse_time % 60)
+pub fn clock(minute: u32) -> String {
+    format!("{}:{:02}", minute / 60, minute % 60)
 }
 
 /// Parses a time of day (`9`, `9:00`, `09.00` or `0900`) into minutes since midnight, up to 24:00.
-fn parse_time(text: &str) -> Option<u32> {
+pub fn parse_time(text: &str) -> Option<u32> {
     let (hours, minutes) = match text.split_once(|letter: char| !letter.is_ascii_digit()) {
         Some(parts) => parts,
         None if text.len() > 2 => text.split_at_checked(text.len() - 2)?,
@@ -92,47 +92,31 @@ pub fn markup(
 ) -> Html {
     let mut settings = settings.clone();
     let booking = settings.booking.clone().unwrap_or_default();
-    let days: Vec<String> = settings.closed_days.iter().map(|day| time::day(day)).collect();
-    let special = settings.special_days.iter().flat_map(|special| &special.days);
-    let special: Vec<String> = special
-        .map(|own| {
-            format!("{} {} {}", time::day(&own.day), clock(own.opens_minute), clock(own.closes_minute))
-        })
-        .collect();
     html! {
         section.panel {
             h2 { (l.t("Часы работы", "Opening hours")) }
             (checkbox("always", settings.hours.is_empty(), l.t("Круглосуточно, без выходных", "Always open")))
             (hours(l, &settings.hours))
-            div.field {
-                label for="settings.closed_days" { (l.t("Нерабочие дни, кроме обычных выходных", "Days closed besides the usual ones")) }
-                textarea id="settings.closed_days" name="settings.closed_days" autocomplete="off" rows="4" { (days.join("\n")) }
-                small { (l.t("По одному в строке: 31.12.2026. Праздники и переносы производственного календаря учтены и так", "One a line: 31.12.2026. Days off of the production calendar count anyhow")) }
-            }
-            div.field {
-                label for="settings.special_days" { (l.t("Дни с особыми часами, в том числе праздники, когда вы работаете", "Days with hours of their own, such as holidays on which you work")) }
-                textarea id="settings.special_days" name="settings.special_days" autocomplete="off" rows="3" { (special.join("\n")) }
-                small { (l.t("По одному в строке: 04.11.2026 10:00 15:00", "One a line: 04.11.2026 10:00 15:00")) }
-            }
+            (queue_days::markup(l, &settings))
         }
         section.panel {
             h2 { (l.t("Ожидание и вызов", "Waiting and calling")) }
             (numbers(l, &WAITING, &mut settings))
-            (checkbox("auto_call", settings.auto_call(), l.t("Свободное окно само получает следующего посетителя", "A free window is given the next visitor")))
+            (checkbox("auto_call", settings.auto_call(), l.t("Свободное окно само получает следующего посетителя", "A free window calls the next visitor automatically")))
             (checkbox("rating_needs_code", settings.rating_needs_code(), l.t("Оценка на терминале — только с кодом с расписки", "A rating at the kiosk needs the receipt's code")))
         }
         section.panel {
             h2 { (l.t("Запись на время", "Booking")) }
             (checkbox("booking.enabled", booking.enabled(), l.t("Запись открыта", "Booking is open")))
             (checkbox("booking.by_windows", booking.by_windows(), l.t("Считать места по окнам, длительности услуги и перерывам", "Count the places by windows, the service's duration and breaks")))
-            p { small { (l.t("Без этого на каждую услугу записывается один человек за раз, сколько бы ни было окон. Длительность услуги — это её шаг записи.", "Without this, each service takes one visitor at a time, however many windows there are. A service's duration is its step.")) } }
+            p { small { (l.t("Без этого на каждую услугу записывается один человек за раз, сколько бы ни было окон. Длительность услуги — это её шаг записи.", "Without this, each service takes one visitor at a time, however many windows there are. A service's duration is its interval.")) } }
             (numbers(l, &BOOKING, &mut settings))
             div.field {
                 label for="settings.booking.breaks" { (l.t("Ежедневные перерывы", "Daily breaks")) }
                 textarea id="settings.booking.breaks" name="settings.booking.breaks" autocomplete="off" rows="3" { (booking.breaks.join("\n")) }
-                small { (l.t("По одному в строке: 13:00-14:00 для всех окон, 12:00-12:45 3 для окна 3", "One a line: 13:00-14:00 for all windows, 12:00-12:45 3 for window 3")) }
+                small { (l.t("По одному в строке: 13:00-14:00 для всех окон, 12:00-12:45 3 для окна 3", "One per line: 13:00-14:00 for all windows, 12:00-12:45 3 for window 3")) }
             }
-            (checkbox("booking.late_joins_queue", booking.late_joins_queue(), l.t("Опоздавший получает обычный талон, а не отказ", "Who comes late gets an ordinary ticket, no refusal")))
+            (checkbox("booking.late_joins_queue", booking.late_joins_queue(), l.t("Опоздавший получает обычный талон, а не отказ", "A late visitor gets an ordinary ticket instead of a refusal")))
         }
         details.panel {
             summary { (l.t("Льготные категории", "Categories with priority")) }
@@ -162,7 +146,7 @@ fn hours(l: Language, hours: &[DayHours]) -> Html {
                 @let words = l.t(ru, en);
                 tr {
                     th scope="row" { (words) }
-                    td { (cell("opens", &day.map_or_else(String::new, |day| clock(day.opens_minute)), &format!("{words}: {}", l.t("открывается", "opens")))) }
+                    td { input id={ "opens." (weekday) } name="opens" value=[day.map(|day| clock(day.opens_minute))] aria-label={ (words) ": " (l.t("открывается", "opens")) } autocomplete="off"; }
                     td { (cell("closes", &day.map_or_else(String::new, |day| clock(day.closes_minute)), &format!("{words}: {}", l.t("закрывается", "closes")))) }
                 }
             } }
@@ -204,12 +188,12 @@ fn groups(
             } }
         }
         h3 { (l.t("Услуги", "Services")) }
-        p { small { (l.t("Пустая буква — как в каталоге, пустой шаг — общий", "No letter: that of the catalogue; no step: the common one")) } }
+        p { small { (l.t("Пустая буква — как в каталоге, пустой шаг — общий", "An empty letter means the catalogue's, and an empty interval the common one")) } }
         (filter_box(l, "#services"))
         table {
             (columns(l, &[
                 Column::Text("Услуга", "Service"), Column::Text("В каталоге", "Catalogue"), Column::Text("Буква здесь", "Letter here"),
-                Column::Text("Шаг записи, мин", "Step of booking, min"),
+                Column::Text("Шаг записи, мин", "Booking interval, min"),
             ]))
             tbody #services { @for service in services {
                 @let name = names::clipped(names::title(service, l == Language::English), names::TITLE_MAX);
@@ -217,7 +201,7 @@ fn groups(
                     th scope="row" { (name) input type="hidden" name="service" value=(service.code); }
                     td { (service.ticket_group) }
                     td { (cell("service.letter", own(&service.code).map_or("", |group| &group.letter), &format!("{name}: {}", l.t("буква", "letter")))) }
-                    td { (cell("service.step", &step(&service.code).map_or_else(String::new, |slots| slots.step_minutes.to_string()), &format!("{name}: {}", l.t("шаг записи", "step of booking")))) }
+                    td { (cell("service.step", &step(&service.code).map_or_else(String::new, |slots| slots.step_minutes.to_string()), &format!("{name}: {}", l.t("шаг записи", "booking interval")))) }
                 }
             } }
         }
@@ -264,63 +248,16 @@ impl FormParser<'_> {
                         "нужны часы вида 9:00 и 18:00, закрытие позже открытия",
                         "hours such as 9:00 and a later 18:00 are needed",
                     );
-                    self.invalid("opens", format!("{}: {label}", l.t(ru, en)));
+                    self.invalid(&format!("opens.{weekday}"), format!("{}: {label}", l.t(ru, en)));
                 }
             }
         }
         if hours.is_empty() != fields.is_set("always") {
             let label =
                 l.t("Либо часы по дням, либо «Круглосуточно»", "Either hours by day, or “Always open”");
-            self.invalid("hours", label.to_owned());
+            self.invalid("always", label.to_owned());
         }
         hours
-    }
-
-    fn closed_days(&mut self) -> Vec<String> {
-        let mut days = Vec::new();
-        for text in self.fields.get("settings.closed_days").split(['\n', ',', ';']).map(str::trim) {
-            match time::parse_date(text) {
-                _ if text.is_empty() => {}
-                Some(day) => days.push(day.to_string()),
-                None => {
-                    let label = self.l.t("Нужна дата вида 31.12.2026", "A date such as 31.12.2026 is needed");
-                    self.invalid("settings.closed_days", format!("{label}: «{text}»"));
-                }
-            }
-        }
-        days.sort();
-        days.dedup();
-        days
-    }
-
-    /// Parses the days with special hours, one per line: `04.11.2026 10:00 15:00` or `4.11.2026 10:00–15:00`.
-    /// Returns `None` if none is entered and the setting was absent before.
-    fn special_days(&mut self, before: Option<&v1::SpecialDays>) -> Option<v1::SpecialDays> {
-        let mut days = Vec::new();
-        for text in
-            self.fields.get("settings.special_days").lines().map(str::trim).filter(|text| !text.is_empty())
-        {
-            let parts =
-                text.split(|letter: char| letter.is_whitespace() || matches!(letter, '-' | '–' | '—'));
-            let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
-            let day = match parts[..] {
-                [day, opens, closes] => time::parse_date(day).zip(parse_time(opens).zip(parse_time(closes))),
-                _ => None,
-            };
-            match day {
-                Some((day, (opens_minute, closes_minute))) => {
-                    days.push(v1::OpenDay { day: day.to_string(), opens_minute, closes_minute });
-                }
-                None => {
-                    let label = self.l.t(
-                        "Нужны дата и часы: 04.11.2026 10:00 15:00",
-                        "A date and hours are needed: 04.11.2026 10:00 15:00",
-                    );
-                    self.invalid("settings.special_days", format!("{label}: «{text}»"));
-                }
-            }
-        }
-        (!days.is_empty() || before.is_some()).then_some(v1::SpecialDays { days })
     }
 
     fn categories(&mut self) -> Vec<PriorityCategory> {
@@ -384,7 +321,7 @@ impl FormParser<'_> {
 pub fn parse(l: Language, fields: &Posted, mut settings: QueueSettings) -> PageResult<QueueSettings> {
     let invalid = PageError::new(
         l,
-        l.t("Ничего не сохранено: поправьте отмеченное", "Nothing was saved: mend what is marked"),
+        l.t("Ничего не сохранено: поправьте отмеченное", "Nothing was saved: correct the marked fields"),
     );
     let mut parse = FormParser { l, fields, invalid };
     for number in WAITING.iter().chain(&BOOKING) {
@@ -393,8 +330,11 @@ pub fn parse(l: Language, fields: &Posted, mut settings: QueueSettings) -> PageR
         }
     }
     settings.hours = parse.hours();
-    settings.closed_days = parse.closed_days();
-    settings.special_days = parse.special_days(settings.special_days.as_ref());
+    settings.closed_days = queue_days::closed(fields, &mut parse.invalid);
+    let days = queue_days::special(fields, &mut parse.invalid);
+    // A setting that was absent stays so.
+    settings.special_days =
+        (!days.is_empty() || settings.special_days.is_some()).then_some(v1::SpecialDays { days });
     settings.categories = parse.categories();
     settings.groups = parse.groups(&settings.groups);
     settings.auto_call = Some(fields.is_set("auto_call"));

@@ -33,7 +33,7 @@ pub fn panel(admin: &SignedIn, window: &v1::Window) -> Html {
                     (field(Field { name: "window.scanner.fingerprint", label: l.t("Отпечаток сертификата, SHA-256", "The certificate's fingerprint, SHA-256"), value: &scanner.fingerprint, hint: l.t("Только для адреса с https://. Его покажет проверка", "Only for an https:// address. The check shows it"), ..Field::default() }))
                     (field(Field { name: "window.scanner.dpi", label: l.t("Разрешение, точек на дюйм", "Resolution, dots per inch"), value: &dpi, hint: l.t("От 75 до 600. Пусто — 300", "75 to 600. Empty: 300"), digits: true, ..Field::default() }))
                     p { label { input type="checkbox" name="grey" value="1" checked[scanner.grey]; (l.t("В оттенках серого", "In shades of grey")) } }
-                    button { (l.t("Записать сканер", "List the scanner")) }
+                    button.second { (l.t("Записать сканер", "Save the scanner")) }
                 }
                 @if window.scanner.is_some() {
                     form method="post" action=(CHECK) { (place) p { button.second { (l.t("Проверить сканер", "Check the scanner")) } } }

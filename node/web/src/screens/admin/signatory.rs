@@ -22,8 +22,8 @@ pub(super) async fn panel(admin: &SignedIn, person: &v1::OfficePerson) -> Html {
             h2 { (l.t("Электронная подпись", "Electronic signature")) }
             (request())
             input type="hidden" name="id" value=(person.person_id);
-            (field(Field { name: "snils", label: "СНИЛС", value: &known.snils, hint, digits: true, ..Field::default() }))
-            button { (l.t("Сохранить СНИЛС", "Save the SNILS")) }
+            (field(Field { name: "snils", label: l.t("СНИЛС", "SNILS"), value: &known.snils, hint, digits: true, ..Field::default() }))
+            button.second { (l.t("Сохранить СНИЛС", "Save the SNILS")) }
         }
     }
 }
@@ -31,5 +31,5 @@ pub(super) async fn panel(admin: &SignedIn, person: &v1::OfficePerson) -> Html {
 pub(super) async fn save(admin: SignedIn, fields: Posted) -> PageResult {
     let (person_id, snils) = (fields.get("id").to_owned(), fields.get("snils").to_owned());
     admin.call(v1::PutSignatoryRequest { meta: fields.meta(), person_id, snils }).await?;
-    Ok(redirect_done("/admin/people/one", &[("id", fields.get("id"))], "saved", "СНИЛС"))
+    Ok(redirect_done("/admin/people/one", &[("id", fields.get("id"))], "saved", admin.l.t("СНИЛС", "SNILS")))
 }

@@ -34,6 +34,9 @@ pub async fn table(
         |number: &str| url_with("/admin/offices/window", &[("office", &office.code), ("number", number)]);
     let (groups, services) = tickets(admin, &office.code).await?;
     let unserved = letters::uncalled(&letters::letters(&groups, &services), windows);
+    let mut windows = windows.to_vec();
+    // Window 10 follows window 9.
+    windows.sort_by_key(|window| window.number.bytes().take_while(u8::is_ascii_digit).count());
     Ok(html! {
         @if !unserved.is_empty() {
             (note(l, false, &format!("{} {}", l.t("Талоны с этими буквами не вызовет ни одно окно:", "No window calls tickets of these letters:"), unserved.join(", "))))
@@ -45,7 +48,7 @@ pub async fn table(
                     Column::Text("Окно", "Window"), Column::Text("Сейчас", "Now"), Column::Text("Группы талонов", "Ticket groups"),
                     Column::Text("Компьютер", "Computer"), Column::Actions,
                 ]))
-                tbody { @for window in windows {
+                tbody { @for window in &windows {
                     tr {
                         th scope="row" { a href=(edit(&window.number)) { (window.number) } }
                         td { @if open(&window.number) { (l.t("открыто", "open")) } @else { (l.t("закрыто", "closed")) } }
@@ -245,7 +248,7 @@ async fn remove(admin: SignedIn, fields: Posted) -> PageResult {
                 ["/admin/offices/window/remove", &offices::address(&office)],
                 &fields,
                 &message,
-                l.t("Всё равно удалить окно", "Remove the window all the same"),
+                l.t("Всё равно удалить окно", "Remove the window anyway"),
             ));
         }
     }
@@ -261,7 +264,7 @@ async fn remove(admin: SignedIn, fields: Posted) -> PageResult {
                 ["/admin/offices/window/remove", &offices::address(&office)],
                 &fields,
                 &format!("{message} {days}"),
-                l.t("Всё равно удалить окно", "Remove the window all the same"),
+                l.t("Всё равно удалить окно", "Remove the window anyway"),
             ));
         }
     }

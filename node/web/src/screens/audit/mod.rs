@@ -162,7 +162,7 @@ fn case_label(l: Language, case: &v1::AuditCase) -> String {
 fn case_links(l: Language, cases: &[v1::AuditCase], shown: usize) -> Html {
     html! {
         @for case in cases.iter().take(shown) {
-            div { a href=(url_with("/audit", &[("case", &case.case_id)])) { (case_label(l, case)) } }
+            div { a.date href=(url_with("/audit", &[("case", &case.case_id)])) { (case_label(l, case)) } }
         }
         @if cases.len() > shown { div { (l.t("и ещё ", "and more: ")) (cases.len() - shown) } }
     }

@@ -96,7 +96,7 @@ async fn found(signed: &SignedIn, form: &Posted, offset: i32) -> PageResult<Html
             }
             div.bar.unprinted {
                 @if !found.next_page_token.is_empty() {
-                    form method="post" action="/audit" { (same) button.second #further name="page" value=(found.next_page_token) { (l.t("Дальше", "Further")) } }
+                    form method="post" action="/audit" { (same) button.second #further name="page" value=(found.next_page_token) { (l.t("Дальше", "Next")) } }
                 }
                 // The script leaves a form with a target to the browser, which saves the file.
                 form method="post" action="/audit/records.csv" target="_self" { (same) button.second { (l.t("Скачать CSV", "Download CSV")) } }

@@ -185,5 +185,5 @@ async fn remove(editor: SignedIn, Path(code): Path<String>, Form(form): Form<Rem
     editor
         .call(v1::RemoveBlankRequest { meta: forms::meta(&form.request, 0), service: code.clone() })
         .await?;
-    Ok(Redirect::to(&path(&code)).into_response())
+    Ok(page::saved(&path(&code)).into_response())
 }

@@ -37,7 +37,7 @@ pub async fn show(
     let again = if is_first {
         link(l, "/public/book", &[("service", booking.service.as_str())])
     } else {
-        "/status".to_owned()
+        link(l, "/status", &[])
     };
     let content = html! {
         section.visit {

@@ -121,7 +121,7 @@ impl Correction {
                     (application::inputs(l, &self.form, answers, problems))
                     @if needs_reason(&self.case) {
                         @let hint = l.t("Останется в истории. Заявление нужно напечатать и подписать заново", "It stays in the history. The application must be printed and signed again");
-                        (field(Field { name: "reason", label: l.t("Почему исправляете *", "Why you correct it *"), hint, required: true, ..Field::default() }))
+                        (field(Field { name: "reason", label: l.t("Почему исправляете *", "Reason for the correction *"), hint, required: true, ..Field::default() }))
                     }
                     button data-next { (l.t("Сохранить", "Save")) " " kbd { "Ctrl+Enter" } } " "
                     a href=(format!("/cases/{id}")) { (l.t("Не менять", "Change nothing")) }
@@ -172,5 +172,5 @@ async fn save(
         reason: posted.get("reason").to_owned(),
     };
     signed.call(request).await?;
-    Ok(Redirect::to(&super::saved(&id)).into_response())
+    Ok(page::saved(&format!("/cases/{id}")).into_response())
 }

@@ -86,6 +86,16 @@ impl Catalogue {
         kind.map_or(code, |kind| self.text(kind.name.as_ref()))
     }
 
+    /// Returns the name of a paper, which the cluster gives only in Russian.
+    pub fn paper<'a>(&'a self, paper: &'a v1::Paper) -> &'a str {
+        let mut names = self.service.documents.iter().filter_map(|kind| kind.name.as_ref());
+        match names.find(|name| name.ru == paper.name) {
+            Some(name) => self.text(Some(name)),
+            None if paper.document == 0 => self.authorities.l.t(&paper.name, "The result"),
+            None => &paper.name,
+        }
+    }
+
     /// Returns the name of one of the service's suspension reasons, or the code if it is unknown.
     pub fn suspension<'a>(&'a self, code: &'a str) -> &'a str {
         let reason = self.service.suspension_reasons.iter().find(|one| one.code == code);

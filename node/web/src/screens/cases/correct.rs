@@ -105,7 +105,7 @@ async fn show(
                 label.one { input type="checkbox" name="batch" value="1" checked; (l.t("Исправить во всех открытых делах этого приёма с теми же участниками", "Correct all open cases of this reception that have the same parties")) }
             }
             (field(Field {
-                name: "reason", label: l.t("Почему исправляете", "Why you correct it"),
+                name: "reason", label: l.t("Почему исправляете", "Reason for the correction"),
                 hint: l.t("Останется в истории вместе с прежними сведениями", "Stays in the history with what stood there before"),
                 ..Field::default()
             }))
@@ -251,7 +251,7 @@ async fn save(
     Ok(super::remarks::then(
         &signed,
         &warnings,
-        &if is_doubted { format!("/cases/{id}/applicants") } else { super::saved(&id) },
+        &if is_doubted { format!("/cases/{id}/applicants") } else { page::saved_at(&format!("/cases/{id}")) },
     ))
 }
 

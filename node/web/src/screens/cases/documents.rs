@@ -190,7 +190,7 @@ async fn add(signed: SignedIn, Path(id): Path<String>, Form(added): Form<AddForm
     if let Some(pages) = pages {
         scans::case::edit(&signed, &id, document, &pages).await?;
     }
-    Ok(Redirect::to(&format!("/cases/{id}")).into_response())
+    Ok(page::saved(&format!("/cases/{id}")).into_response())
 }
 
 #[derive(Debug, Deserialize)]
@@ -206,5 +206,5 @@ async fn remove(signed: SignedIn, Path(id): Path<String>, Form(removed): Form<Re
         document_number: removed.number,
     };
     signed.call(request).await?;
-    Ok(Redirect::to(&format!("/cases/{id}")).into_response())
+    Ok(page::saved(&format!("/cases/{id}")).into_response())
 }

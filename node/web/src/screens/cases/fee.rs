@@ -139,20 +139,20 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Htm
         section #fee.panel {
             h2 { (l.t("Пошлина", "Fee")) }
             dl {
-                dt { (l.t("Сумма", "Sum")) } dd { @if fee.status() != FeeStatus::Unassessed { (labels::roubles(fee.kopecks)) " " } (status(l, fee, owed.unpaid_kopecks)) }
+                dt { (l.t("Сумма", "Sum")) } dd { @if fee.status() != FeeStatus::Unassessed { (labels::roubles(l, fee.kopecks)) " " } (status(l, fee, owed.unpaid_kopecks)) }
                 @if let Some((_, name)) = exemption { dt { (l.t("Льгота", "Exemption")) } dd { (name) } }
-                @for one in &ledger.payments { dt { (l.t("Платёж", "Payment")) } dd { (one.reference) ", " (labels::roubles(one.paid_kopecks)) } }
-                @if owed.unpaid_kopecks > 0 && fee.paid_kopecks > 0 { dt { (l.t("Осталось заплатить", "Still due")) } dd { (labels::roubles(owed.unpaid_kopecks)) } }
-                @if ledger.applied_kopecks > 0 { dt { (l.t("Заявлено к возврату", "Refund applied for")) } dd { (labels::roubles(ledger.applied_kopecks)) } }
+                @for one in &ledger.payments { dt { (l.t("Платёж", "Payment")) } dd { (one.reference) ", " (labels::roubles(l, one.paid_kopecks)) } }
+                @if owed.unpaid_kopecks > 0 && fee.paid_kopecks > 0 { dt { (l.t("Осталось заплатить", "Still due")) } dd { (labels::roubles(l, owed.unpaid_kopecks)) } }
+                @if ledger.applied_kopecks > 0 { dt { (l.t("Заявлено к возврату", "Refund applied for")) } dd { (labels::roubles(l, ledger.applied_kopecks)) } }
                 @if ledger.moved_kopecks > 0 {
                     dt { (l.t("Перенесено", "Moved")) }
-                    dd { (labels::roubles(ledger.moved_kopecks)) @for id in &ledger.moved_to { " " a href={ "/cases/" (id) } { (l.t("в новое дело", "to the new case")) } } }
+                    dd { (labels::roubles(l, ledger.moved_kopecks)) @for id in &ledger.moved_to { " " a href={ "/cases/" (id) } { (l.t("в новое дело", "to the new case")) } } }
                 }
                 @if let Some(payer) = payer { dt { (l.t("Платит", "Payer")) } dd { (payer.name) } }
             }
             @for one in &ledger.disputes { (dispute(signed, case, one)) }
             @if owed.refundable_kopecks > 0 {
-                @let label = format!("{} {}", l.t("Заявление о возврате", "Apply for a refund of"), labels::roubles(owed.refundable_kopecks));
+                @let label = format!("{} {}", l.t("Заявление о возврате", "Apply for a refund of"), labels::roubles(l, owed.refundable_kopecks));
                 (action_form(&format!("/cases/{}/prints", case.case_id), &label, "", "second", html! { input type="hidden" name="form" value="refund"; }))
             }
             @for print in ledger.refunds.iter().filter(|_| has_ledger && signed.is(Role::Head) && !signed.visit.is_offline()) {

@@ -212,7 +212,7 @@ async fn save(
             fill_application(&signed, &case, &details, form_id).await?;
         }
     }
-    Ok(Redirect::to(&format!("/cases/{id}")).into_response())
+    Ok(page::saved(&format!("/cases/{id}")).into_response())
 }
 
 /// Answers the unanswered questions that take these details, while the application can still be corrected.

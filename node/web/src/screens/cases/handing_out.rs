@@ -70,7 +70,7 @@ async fn show(
         }
         results(&signed, &found).await?
     };
-    let title = l.t("Выдача результатов", "Handing out");
+    let title = l.t("Выдача результатов", "Hand-out");
     let content = html! { h1 { (title) } (search_box(l, "/handing-out", typed)) #found { (body) } };
     Ok(page::full(&signed, title, content).into_response())
 }
@@ -100,7 +100,7 @@ async fn ready(signed: &SignedIn, token: &str) -> PageResult<Html> {
         }
     }
     Ok(html! {
-        @if ready.cases.is_empty() { (empty_message(l.t("К выдаче ничего нет", "Nothing lies ready"))) }
+        @if ready.cases.is_empty() { (empty_message(l.t("К выдаче ничего нет", "Nothing is ready to hand out"))) }
         (table(signed, &ready.cases).await?)
         (pages(l, "/handing-out?page=", token, &ready.next_page_token))
     })
@@ -137,7 +137,7 @@ async fn table(signed: &SignedIn, cases: &[CaseSummary]) -> PageResult<Html> {
                         td {
                             (time::date(made_ready(case).and_then(|step| step.time.as_ref()), offset))
                             @if !case.keep_until.is_empty() { br; small { (l.t("хранить до", "keep until")) " " (time::day(&case.keep_until)) } }
-                            @if case.storage_over { " " (Tag::Late.of(l.t("срок хранения истёк", "kept for its term"))) }
+                            @if case.storage_over { " " (Tag::Late.of(l.t("срок хранения истёк", "storage expired"))) }
                         }
                         td.actions { @if region::blocks(signed, case, "issue") { (l.t("не в этом офисе", "not in this office")) } @else { a.button.small href=(format!("/handing-out/{}", case.case_id)) { (l.t("Выдать", "Hand out")) } } }
                     } @else {
@@ -196,7 +196,7 @@ fn package(l: Language, case: &v1::Case, catalogue: &Catalogue, place: &str) -> 
             }
             @if case.route() == v1::Route::ResultOnly { (scans::case::result_form(l, case)) }
             p { a href=(copy) { (l.t("Напечатать бумажный экземпляр", "Print a paper copy")) } }
-            h2 { (l.t("Где лежит", "Where it lies")) }
+            h2 { (l.t("Где лежит", "Where it is kept")) }
             p #place { (place) br; @if shelf.is_empty() { small { (l.t("Место хранения не записано", "No shelf is recorded")) } } @else { strong { (shelf) } } }
             @if case.documents_unknown { (documents::unknown_note(l)) }
             (papers::whereabouts(l, case.obligations.as_ref()))

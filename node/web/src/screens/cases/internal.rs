@@ -115,7 +115,7 @@ async fn send(signed: SignedIn, Path(id): Path<String>, Form(asked): Form<Asked>
     let step = Some(Step::RequestInteragency(asked.step(signed.l)?));
     let request = v1::AdvanceCaseRequest { meta: forms::meta(&asked.request, 0), case_id: id.clone(), step };
     signed.call(request).await.map_err(|error| explain_conflict(signed.l, error))?;
-    Ok(Redirect::to(&format!("/cases/{id}#requests")).into_response())
+    Ok(page::saved(&format!("/cases/{id}#requests")).into_response())
 }
 
 async fn list(signed: SignedIn) -> PageResult<Html> {

@@ -49,7 +49,7 @@ async fn show(signed: SignedIn, Path(id): Path<String>, Query(query): Query<Prin
         p.after.unprinted {
             (prints::button(l.t("Напечатать", "Print"))) " "
             a href=(format!("/cases/{id}")) { (l.t("К делу", "To the case")) } " · "
-            a href="/handing-out" { (l.t("К выдаче", "To what lies ready")) }
+            a href="/handing-out" { (l.t("К выдаче", "Back to the results that are ready")) }
         }
         (unloaded)
         @for one in &others {

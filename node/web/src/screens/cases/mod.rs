@@ -55,11 +55,6 @@ pub async fn case(signed: &SignedIn, id: &str) -> PageResult<v1::Case> {
     Ok(answer.case.unwrap_or_default())
 }
 
-/// Returns the address of a case's page that confirms a saved change.
-fn saved(id: &str) -> String {
-    format!("/cases/{id}?saved=true")
-}
-
 /// Takes a step with all that it means for other cases. A node of the previous release can take it only for one case.
 pub async fn take_step(signed: &SignedIn, request: v1::TakeStepRequest) -> PageResult<()> {
     match signed.call(request.clone()).await {

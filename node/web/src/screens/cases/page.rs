@@ -49,14 +49,7 @@ async fn name_outsiders(
     }
 }
 
-#[derive(Deserialize, Default)]
-#[serde(default)]
-struct Arrival {
-    /// True after a change that the page would not make obvious.
-    saved: bool,
-}
-
-async fn show(signed: SignedIn, Path(id): Path<String>, Query(arrival): Query<Arrival>) -> PageResult<Html> {
+async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
     // The director reads every case and takes no step.
     let editable = !signed.is(Role::Director);
     let l = signed.l;
@@ -93,19 +86,19 @@ async fn show(signed: SignedIn, Path(id): Path<String>, Query(arrival): Query<Ar
         h1 { (title) " " span class={ "state " (tag.class()) } data-state=(i32::from(case.state())) { (state) } }
         p.subject { (if case.service_name.is_empty() { &case.service } else { &case.service_name }) }
         (super::progress::line(l, &case))
-        @if arrival.saved { (note(l, true, l.t("Изменения сохранены", "Your changes are saved"))) }
         (warnings(&signed, &case, offset))
         div.case {
             div.overview {
-                div.next {
-                    (panels.next)
-                    section #facts.panel {
+                @if editable { div.next { (panels.next) } }
+                div.dossier.panel {
+                    (parties::summary(l, &case, &catalogue, time::today(offset), editable))
+                    section #facts {
+                        h2 { (l.t("О деле", "About the case")) }
                         (facts(l, &case, &catalogue, &people, offset))
                         @if editable && !case.blocked { (take_over(&signed, &case)) }
                     }
+                    (super::summary::section(l, &case, &catalogue, next, &offices, &time::today(offset).to_string()))
                 }
-                (parties::summary(l, &case, &catalogue, time::today(offset), editable))
-                (super::summary::section(l, &case, next, &offices, &time::today(offset).to_string()))
             }
             (tabs(l.t("Разделы дела", "Parts of the case"), &panels.tabs))
         }
@@ -248,7 +241,7 @@ async fn working_panels(
 /// Renders the actions that start from a case without changing it.
 fn related_actions(l: Language, case: &v1::Case) -> Html {
     html! {
-        @if !case.number.is_empty() { a href=(format!("/complaints/new?case={}", case.number)) { (l.t("Принять жалобу по этому делу", "Take a complaint about this case")) } }
+        @if !case.number.is_empty() { a href=(format!("/complaints/new?case={}", case.number)) { (l.t("Принять жалобу по этому делу", "Record a complaint about this case")) } }
         (action_form("/reception/again", l.t("Оформить ещё услугу", "Add another service"), "", "plain", html! { input type="hidden" name="case" value=(case.case_id); }))
     }
 }
@@ -306,7 +299,7 @@ fn facts(
                 }
             }
             @if !case.transfer_due.is_empty() && case.returned.is_none() && matches!(case.state(), CaseState::Accepted | CaseState::Interagency) {
-                dt { (l.t("Передать до", "Pass on by")) }
+                dt { (l.t("Передать до", "Send by")) }
                 dd #transfer-due { (time::day(&case.transfer_due)) @if case.transfer_due < today { " " (Tag::Late.of(l.t("просрочено", "overdue"))) } }
             }
             @if let Some(deadline) = case.authority_deadline.as_ref().filter(|_| is_open) {
@@ -316,13 +309,13 @@ fn facts(
                 dt { (l.t("Приостановлено", "Suspended")) }
                 dd { (time::day(&pause.since)) " — " @if pause.until.is_empty() { (l.t("пока не устранят причину", "until its cause is gone")) } @else { (time::day(&pause.until)) } }
             }
-            @if !case.keep_until.is_empty() { dt { (l.t("Хранить до", "Kept until")) } dd { (time::day(&case.keep_until)) } }
+            @if !case.keep_until.is_empty() { dt { (l.t("Хранить до", "Keep until")) } dd { (time::day(&case.keep_until)) } }
             @if refusal || !case.reference.is_empty() {
                 dt { (l.t("Результат", "Result")) }
                 dd { @if refusal { (l.t("Уведомление об отказе", "Notice of refusal")) " " } (case.reference) }
             }
             @if !case.grounds.is_empty() { dt { (l.t("Основания", "Grounds")) } dd #grounds { @for one in &case.grounds { p { (catalogue.text(one.name.as_ref())) } } } }
-            @if !case.missing_documents.is_empty() { dt { (l.t("Не хватало", "Was missing")) } dd { @for code in &case.missing_documents { p { (catalogue.document(code)) } } } }
+            @if !case.missing_documents.is_empty() { dt { (l.t("Не хватало", "Missing documents")) } dd { @for code in &case.missing_documents { p { (catalogue.document(code)) } } } }
             @if !case.reason.is_empty() { dt { (l.t("Причина", "Reason")) } dd { (case.reason) } }
             @if !case.received_by.is_empty() { dt { (l.t("Кто получил", "Received by")) } dd { (case.received_by) } }
             dt { (l.t("Ведёт", "Officer")) } dd #officer { @if case.officer.is_empty() { (l.t("никто", "nobody")) } @else { (name(&case.officer)) } }
@@ -337,7 +330,7 @@ fn take_over(signed: &SignedIn, case: &v1::Case) -> Html {
     let over = matches!(case.state(), CaseState::Issued | CaseState::Withdrawn | CaseState::Archived);
     html! {
         @if !over && case.officer != signed.me.id {
-            (action_form(&format!("/cases/{}/take-over", case.case_id), l.t("Взять дело себе", "Take the case over"), "", "small", html! {}))
+            (action_form(&format!("/cases/{}/take-over", case.case_id), l.t("Взять дело себе", "Assign the case to me"), "", "small", html! {}))
         }
         @if !over && signed.is(Role::Head) && signed.has_editions() && !signed.visit.is_offline() {
             p.unprinted { a href="#assign" { (l.t("Выбрать исполнителя", "Choose the officer")) } }

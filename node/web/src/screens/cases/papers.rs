@@ -229,7 +229,7 @@ pub async fn work_list(signed: &SignedIn, to_send: bool, token: &str) -> PageRes
                         td { @for one in case.obligations.iter().flat_map(|owed| &owed.papers).filter(|one| one.due) { div { (one.name) " — " (place(l, one.holder())) } } }
                     } } }
                 }
-                @if !found.next_page_token.is_empty() { p { a href={ "?papers=" (found.next_page_token) "#paper-work" } { (l.t("Показать следующие", "Show the next ones")) } } }
+                @if !found.next_page_token.is_empty() { p { a href={ "?papers=" (found.next_page_token) "#paper-work" } { (l.t("Показать следующие", "Show more")) } } }
             }
         }
     })
@@ -277,7 +277,7 @@ async fn recall(signed: SignedIn, Path(id): Path<String>, form: Posted) -> PageR
     signed
         .call(v1::RecallPapersRequest { meta: form.meta(), case_id: id.clone(), reason: form.text("recall") })
         .await?;
-    Ok(Redirect::to(&format!("/cases/{id}#papers")))
+    Ok(page::saved(&format!("/cases/{id}#papers")))
 }
 
 async fn return_result(signed: SignedIn, Path(id): Path<String>, form: Posted) -> PageResult<Redirect> {
@@ -297,5 +297,5 @@ async fn return_result(signed: SignedIn, Path(id): Path<String>, form: Posted) -
             term,
         })
         .await?;
-    Ok(Redirect::to(&format!("/cases/{id}#papers")))
+    Ok(page::saved(&format!("/cases/{id}#papers")))
 }

@@ -6,7 +6,7 @@ use jiff::civil::Date;
 
 pub fn summary(l: Language, case: &v1::Case, catalogue: &Catalogue, today: Date, editable: bool) -> Html {
     html! {
-        section #applicants.panel.unprinted {
+        section #applicants.unprinted {
             h2 { (if case.applicants.len() > 1 { l.t("Заявители", "Applicants") } else { l.t("Заявитель", "Applicant") }) }
             @for party in &case.applicants { div.party {
                 @let title = applicant::title(l, party);

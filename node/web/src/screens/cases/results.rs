@@ -103,7 +103,7 @@ pub async fn name_ticked(
 async fn name(signed: SignedIn, Path(id): Path<String>, RawForm(body): RawForm) -> PageResult<Redirect> {
     let posted: Vec<(String, String)> = serde_urlencoded::from_bytes(&body).unwrap_or_default();
     name_ticked(&signed, &id, forms::meta(Fields::read(&body).get("request"), 0), &posted).await?;
-    Ok(Redirect::to(&format!("/cases/{id}#documents")))
+    Ok(page::saved(&format!("/cases/{id}#documents")))
 }
 
 /// Renders a note on each required request that cannot be sent, with the head's form to waive it.
@@ -142,5 +142,5 @@ async fn waive(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Waiver
     signed
         .call(v1::WaiveRequestRequest { meta, case_id: id.clone(), kind: form.kind, reason: form.reason })
         .await?;
-    Ok(Redirect::to(&format!("/cases/{id}")))
+    Ok(page::saved(&format!("/cases/{id}")))
 }

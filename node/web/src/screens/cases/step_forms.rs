@@ -33,7 +33,7 @@ pub fn fields(
         field(Field { name: "received_by", label, value: &first.name, required: true, ..Field::default() })
     };
     let reason = |list: &[v1::Ground]| match list {
-        [] => text("note", l.t("Причина отказа", "Reason of the refusal"), true),
+        [] => text("note", l.t("Причина отказа", "Reason for the refusal"), true),
         list => html! { (grounds(l, list)) (text("note", l.t("Пояснение", "Explanation"), false)) },
     };
     match step {

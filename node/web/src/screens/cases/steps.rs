@@ -180,7 +180,7 @@ fn step_label(l: Language, route: Route, step: &str) -> &'static str {
         "resume" => l.t("Возобновить", "Resume"),
         "receive-result" => l.t("Внести результат", "Enter the result"),
         "receive-refusal" => l.t("Внести отказ ведомства", "Enter the authority's refusal"),
-        "make-ready" => l.t("Подготовить к выдаче", "Prepare for handing out"),
+        "make-ready" => l.t("Подготовить к выдаче", "Prepare for collection"),
         "issue" => l.t("Выдать", "Hand out"),
         "withdraw" => l.t("Оформить отзыв заявления", "Record the withdrawal"),
         "mark-unclaimed" => l.t("Отметить как невостребованное", "Mark as unclaimed"),
@@ -300,7 +300,7 @@ async fn advance(
             .map_err(explained)?;
     }
     super::results::name_ticked(&signed, &id, naming, &pairs).await?;
-    Ok(Redirect::to(&format!("/cases/{id}{tab}")).into_response())
+    Ok(page::saved(&format!("/cases/{id}{tab}")).into_response())
 }
 
 /// Rewords the refusal of a step that is no longer possible because a colleague changed the case first.
@@ -324,7 +324,7 @@ struct TakeOver {
 
 async fn take_over(signed: SignedIn, Path(id): Path<String>, Form(form): Form<TakeOver>) -> PageResult {
     signed.call(v1::TakeOverCaseRequest { meta: forms::meta(&form.request, 0), case_id: id.clone() }).await?;
-    Ok(Redirect::to(&format!("/cases/{id}")).into_response())
+    Ok(page::saved(&format!("/cases/{id}")).into_response())
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! What a visitor asks about a case: where the papers are, and who owes what.
 
-use super::{fee, papers::place, tasks};
+use super::{catalogue::Catalogue, fee, papers::place, tasks};
 use crate::{prelude::*, screens::reception::service::text};
 use okno_client::v1::{FeeStatus, PaperHolder};
 use std::collections::BTreeMap;
@@ -12,6 +12,7 @@ const NAMED_MAX: usize = 3;
 pub fn section(
     l: Language,
     case: &v1::Case,
+    catalogue: &Catalogue,
     next: Option<&v1::CaseTask>,
     offices: &[v1::Office],
     today: &str,
@@ -22,7 +23,7 @@ pub fn section(
         |code: &String| offices.iter().find(|one| one.code == *code).map_or(code, |one| &one.name).clone();
     let mut held = BTreeMap::<PaperHolder, Vec<&str>>::new();
     for paper in &owed.papers {
-        held.entry(paper.holder()).or_default().push(&paper.name);
+        held.entry(paper.holder()).or_default().push(catalogue.paper(paper));
     }
     let others = tasks::of(case).iter().filter(|task| next != Some(*task));
     // Nobody owes the fee of a case that has ended without it.
@@ -32,12 +33,12 @@ pub fn section(
         @for task in others { p.note[tasks::is_trouble(task)] data-task=(task.kind().as_str_name()) { (tasks::line(l, task, today)) } }
         @if owed.copies_left > 0 { p { (l.t("МФЦ ещё не выдал экземпляров: ", "Copies that the centre has yet to hand out: ")) (owed.copies_left) } }
         @if let Some(fee) = fee { p {
-            (l.t("Пошлина: ", "Fee: ")) @if fee.status() != FeeStatus::Unassessed { (labels::roubles(fee.kopecks)) " " }
+            (l.t("Пошлина: ", "Fee: ")) @if fee.status() != FeeStatus::Unassessed { (labels::roubles(l, fee.kopecks)) " " }
             (fee::status(l, fee, owed.unpaid_kopecks))
         } }
     };
     html! {
-        section #summary.panel {
+        div #summary { section {
             h2 { (l.t("Где документы", "Where the papers are")) }
             @if !location.in_transit_to.is_empty() { p { (l.t("Дело в пути, его ждёт ", "The case is on its way to ")) (office(&location.in_transit_to)) } }
             @for (holder, names) in &held { p {
@@ -48,8 +49,9 @@ pub fn section(
             @if !case.old_number.is_empty() { p { (l.t("Дело перенесено без описи документов. Оригиналы сверяйте по бумажной описи.", "The case was imported without its list of documents. Check the originals against the paper list.")) } }
             @else if held.is_empty() { p { (l.t("Оригиналов для возврата и результата в деле не записано.", "The case records no original to return, and no result.")) } }
             @if location.issuing_office != location.holding_office { p { (l.t("Место выдачи: ", "To be collected in: ")) (office(&location.issuing_office)) } }
+        } section {
             h2 { (l.t("Кто что должен", "Who owes what")) }
             @if crate::ui::is_blank(&debts) { p { (l.t("Больше никто ничего не должен.", "Nobody owes anything else.")) } } @else { (debts) }
-        }
+        } }
     }
 }

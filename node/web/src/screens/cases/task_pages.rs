@@ -106,7 +106,7 @@ fn ask(signed: &SignedIn, case: &v1::Case, here: &str) -> Html {
         (telephones(signed, case))
         p { a #confirm.button href={ "/cases/" (case.case_id) "/applicants" } { (l.t("Вписать сведения", "Enter the details")) } }
         details {
-            summary { (l.t("Узнать не удалось", "They cannot be learnt")) }
+            summary { (l.t("Узнать не удалось", "The details are not available")) }
             (closing(here, l.t("Почему", "Why"), l.t("Продолжить без этих сведений", "Go on without them"), false))
         }
     }
@@ -131,7 +131,7 @@ async fn sign_again(signed: &SignedIn, case: &v1::Case, here: &str) -> PageResul
             input type="hidden" name="form" value="application";
             input type="hidden" name="back" value=(here);
             @if current.is_none() { button #confirm { (l.t("Напечатать исправленное заявление", "Print the corrected application")) } }
-            @else { button.second { (l.t("Напечатать ещё раз", "Print it once more")) } }
+            @else { button.second { (l.t("Напечатать ещё раз", "Print again")) } }
         }
         @if let Some(print) = current {
             h2 { (l.t("Заявитель подписал", "The applicant has signed")) }
@@ -167,5 +167,5 @@ async fn close(
         note: posted.required(signed.l, "note")?,
     };
     signed.call(request).await.map_err(PageError::placed)?;
-    Ok(Redirect::to(&super::saved(&id)))
+    Ok(page::saved(&format!("/cases/{id}")))
 }

@@ -50,7 +50,7 @@ pub fn tag(l: Language, task: &v1::CaseTask) -> Option<Html> {
         Kind::SignDecision => l.t("подписать решение", "decision to sign"),
         Kind::Forward => l.t("отправить в другой офис", "for another office"),
         Kind::Call => l.t("позвонить", "to call"),
-        Kind::EndStorage => l.t("хранение истекло", "storage is over"),
+        Kind::EndStorage => l.t("хранение истекло", "storage expired"),
         Kind::Return => l.t("вернуть оригиналы", "originals to return"),
         _ => return None,
     };
@@ -96,7 +96,7 @@ pub fn action(signed: &SignedIn, case: &v1::Case, task: &v1::CaseTask, steps: &[
             at(l.t("Составить запрос", "Write the request"), &format!("/ask/{}/0", task.subject))
         }
         Kind::SendOn if has_papers && is_online => {
-            at(l.t("Дослать документы", "Send the papers on"), "/tasks/send-on")
+            at(l.t("Дослать документы", "Send the further papers"), "/tasks/send-on")
         }
         Kind::Return if has_papers && is_online => {
             at(l.t("Вернуть оригиналы", "Give the originals back"), "/tasks/return")

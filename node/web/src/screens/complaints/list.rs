@@ -58,7 +58,7 @@ pub async fn open(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<H
         @else if found.next_page_token.is_empty() { (empty_message(l.t("Нерассмотренных жалоб нет.", "No complaint is open."))) }
         @if !unsent.is_empty() { h2 { (l.t("Ответ ещё не отправлен", "The answer is not sent yet")) } (table(l, "unsent", &unsent, &offices)) }
         (next_page_link(l, "/complaints", &[], &found.next_page_token))
-        p { a href="/complaints/period" { (l.t("Все жалобы и итоги за период", "All complaints and counts of a period")) } }
+        p { a href="/complaints/period" { (l.t("Все жалобы и итоги за период", "All complaints, and totals for a period")) } }
     };
     Ok(page::full(&signed, title, content))
 }
@@ -100,7 +100,7 @@ pub async fn period(signed: SignedIn, Query(query): Query<Posted>) -> PageResult
             @for number in [count.registered, count.open, count.upheld, count.partly_upheld, count.rejected, count.unanswered, count.forwarded, count.overdue] { td.number { (number) } }
         } }
     };
-    let title = l.t("Жалобы за период", "Complaints of a period");
+    let title = l.t("Жалобы за период", "Complaints by period");
     let content = html! {
         h1 { (title) }
         form.days.unprinted method="get" action="/complaints/period" {

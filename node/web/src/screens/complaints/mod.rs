@@ -71,7 +71,7 @@ async fn load(
 }
 
 fn to_page(id: impl std::fmt::Display) -> Redirect {
-    Redirect::to(&format!("/complaints/{id}"))
+    page::saved(&format!("/complaints/{id}"))
 }
 
 /// Like [`to_page`], but passes the number to a user who may no longer read the complaint.

@@ -123,5 +123,5 @@ fn editable(name: &str, label: &str, value: &str) -> Html {
 }
 
 fn back_to(id: &str) -> Response {
-    Redirect::to(&format!("/cases/{id}")).into_response()
+    page::saved(&format!("/cases/{id}")).into_response()
 }

@@ -324,7 +324,7 @@ pub async fn cancel(signed: SignedIn, Form(form): Form<BookingForm>) -> PageResu
     let office = signed.office()?.code.clone();
     let meta = forms::meta(&form.request, 0);
     signed.call(v1::CancelBookingRequest { meta, office, booking: form.booking() }).await?;
-    Ok(Redirect::to(&url_with("/desk/bookings", &[("day", &form.day)])).into_response())
+    Ok(page::saved(&url_with("/desk/bookings", &[("day", &form.day)])).into_response())
 }
 
 /// `GET /desk/book`: lets the officer choose a service, and then a day and a time.

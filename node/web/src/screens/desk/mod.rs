@@ -56,12 +56,13 @@ async fn tickets(signed: &SignedIn, office: &str, states: &[TicketState]) -> Pag
 }
 
 /// Wraps content in a desk page with tabs to the other desk pages.
-fn frame(signed: &SignedIn, title: &str, content: Html) -> Html {
+pub fn frame(signed: &SignedIn, title: &str, content: Html) -> Html {
     let l = signed.l;
     let pages = [
         ("/desk", l.t("Очередь", "Queue")),
         ("/desk/bookings", l.t("Запись", "Appointments")),
         ("/desk/new", l.t("Выдать талон", "Issue a ticket")),
+        ("/reception/parked", l.t("Отложенные приёмы", "Parked receptions")),
         ("/desk/missed", l.t("Неявки", "No-shows")),
     ];
     let path = signed.visit.path.split('?').next().unwrap_or_default();
@@ -88,8 +89,11 @@ async fn show(signed: SignedIn, Query(query): Query<DeskQuery>) -> PageResult<Ht
     let l = signed.l;
     let office = signed.office()?;
     let settings = v1::GetQueueSettingsRequest { office: office.code.clone(), ..Default::default() };
-    let (settings, reminder) =
-        tokio::join!(signed.call(settings), super::work::reminder(&signed, &office.code));
+    let (settings, reminder, parked) = tokio::join!(
+        signed.call(settings),
+        super::work::reminder(&signed, &office.code),
+        super::reception::parking::latest(&signed, &office.code),
+    );
     let params = ListParams {
         office: office.code.clone(),
         offset: office.utc_offset_minutes,
@@ -100,11 +104,12 @@ async fn show(signed: SignedIn, Query(query): Query<DeskQuery>) -> PageResult<Ht
     let content = html! {
         @if query.ended { (note(l, true, l.t("День закончен, талоны больше не выдаются.", "The day has ended; there are no more tickets."))) }
         @if query.booked > 0 {
-            p { a href="/desk/bookings" { (l.t("На остаток дня записаны, предупредите их: ", "Visitors booked for the rest of the day, to be told: ")) (query.booked) } }
+            p { a href="/desk/bookings" { (l.t("На остаток дня записаны, предупредите их: ", "Tell the visitors who have booked for the rest of the day: ")) (query.booked) } }
         }
         (reminder)
         div #tickets data-refresh=(refresh_url) { (lists(&signed.visit, &params).await?) }
-        p { a href="/reception" { (l.t("Обслужить без талона", "Serve without a ticket")) } }
+        p.onward { a.button.second href="/reception" { (l.t("Обслужить без талона", "Serve without a ticket")) } }
+        (parked)
         @if signed.is(Role::Head) && !query.ended { (end(l)) }
     };
     Ok(frame(&signed, &format!("{} · {}", l.t("Очередь", "Queue"), office.name), content))

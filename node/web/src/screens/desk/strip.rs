@@ -145,7 +145,7 @@ fn redirect_forms(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Html {
     let windows = others.iter().map(|window| (*window, *window));
     html! {
         @if !others.is_empty() {
-            (action_form("/desk/redirect", l.t("Перенаправить", "Send to this window"), "", "small", html! { (ticket_field(ticket)) (choice("window", l.t("В окно", "To window"), "", windows)) }))
+            (action_form("/desk/redirect", l.t("Направить в окно", "Send to this window"), "", "small", html! { (ticket_field(ticket)) (choice("window", l.t("В окно", "To window"), "", windows)) }))
         }
         form.service method="post" action="/desk/redirect" {
             (crate::ui::parts::request()) (ticket_field(ticket))

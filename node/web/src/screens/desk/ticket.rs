@@ -118,7 +118,7 @@ async fn changes(signed: &SignedIn, ticket: &v1::Ticket) -> PageResult<Html> {
 fn category(l: Language, code: &str) -> &str {
     match code {
         "veterans" => l.t("Ветеран", "Veteran"),
-        "heroes" => l.t("Герой или кавалер ордена Славы", "Hero of the country"),
+        "heroes" => l.t("Герой или кавалер ордена Славы", "Holder of a state honour"),
         "disabled" => l.t("Человек с инвалидностью", "Disabled person"),
         "large-families" => l.t("Многодетная семья", "Large family"),
         "pregnant" => l.t("Беременная", "Pregnant"),
@@ -168,7 +168,7 @@ pub async fn new(signed: SignedIn) -> PageResult<Html> {
             }
         }
     };
-    Ok(frame(&signed, l.t("Талон без терминала", "A ticket without the kiosk"), content))
+    Ok(frame(&signed, l.t("Талон без терминала", "Issue a ticket at the desk"), content))
 }
 
 #[derive(Debug, Deserialize, Default)]

@@ -128,5 +128,5 @@ async fn export(editor: SignedIn, Path((code, number)): Path<(String, u32)>) -> 
 
 async fn discard(editor: SignedIn, Path(code): Path<String>) -> PageResult {
     work::discard(&editor, &code).await?;
-    Ok(Redirect::to("/services").into_response())
+    Ok(page::saved("/services").into_response())
 }

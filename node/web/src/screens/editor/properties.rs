@@ -327,7 +327,7 @@ const FEE: Section = Section {
             "fee.payee.",
             &[
                 line("name", "Получатель", "Payee"),
-                line("inn", "ИНН", "ИНН"),
+                line("inn", "ИНН", "INN"),
                 line("kpp", "КПП", "КПП"),
                 line("account", "Счёт получателя", "Payee's account"),
                 line("bank", "Банк", "Bank"),

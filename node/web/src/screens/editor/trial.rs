@@ -118,7 +118,7 @@ async fn consequences(editor: &SignedIn, work: &Work, facts: &[String]) -> PageR
             dt { (l.t("Нужно принести", "To bring")) } dd { (Vec::from_iter(required.map(|kind| labels::text(l, kind.name.as_ref()))).join("; ")) }
             @if let Some(fee) = &service.fee {
                 dt { (l.t("Пошлина", "Fee")) }
-                dd { (labels::roubles(fee.kopecks)) @if let Some(sum) = fee.legal_entity_kopecks { (l.t("; для организаций ", "; for companies ")) (labels::roubles(sum)) } }
+                dd { (labels::roubles(l, fee.kopecks)) @if let Some(sum) = fee.legal_entity_kopecks { (l.t("; для организаций ", "; for companies ")) (labels::roubles(l, sum)) } }
             }
             @if let Some(role) = payer { dt { (l.t("Платит", "Payer")) } dd { (labels::text(l, role.name.as_ref())) } }
             @if !requests.is_empty() { dt { (l.t("Запросы", "Requests")) } dd { (requests.join("; ")) } }

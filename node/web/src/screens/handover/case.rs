@@ -120,7 +120,7 @@ fn set_panel(signed: &SignedIn, case: &v1::Case, set: &v1::GetDocumentSetRespons
                             (action_form(&format!("/cases/{}/send-set", case.case_id), l.t("Отправить комплект", "Send the set"), "", "", html! {
                                 @if !set.channel_gaps.is_empty() {
                                     p.lacking { (lacking(l, &set.channel_gaps)) }
-                                    (field(Field { name: "excuse", label: l.t("Почему без них", "Why without"), required: true, ..Field::default() }))
+                                    (field(Field { name: "excuse", label: l.t("Почему без них", "Reason for sending it incomplete"), required: true, ..Field::default() }))
                                 }
                             }))
                         }
@@ -167,7 +167,7 @@ async fn request_documents(
     let verdict = Verdict::AskForPapers(AskForPapers { what: fields.what, until });
     let result = review(&signed, &id, &fields.request, verdict).await;
     result.map_err(|error| if error.details.contains_key("until") { invalid_day() } else { error })?;
-    Ok(Redirect::to("/inbox"))
+    Ok(page::saved("/inbox"))
 }
 
 async fn refuse(
@@ -176,7 +176,7 @@ async fn refuse(
     Form(fields): Form<Fields>,
 ) -> PageResult<Redirect> {
     review(&signed, &id, &fields.request, Verdict::Refuse(Refuse { reason: fields.ground })).await?;
-    Ok(Redirect::to(&format!("/cases/{id}")))
+    Ok(page::saved(&format!("/cases/{id}")))
 }
 
 async fn send(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields>) -> PageResult<Redirect> {
@@ -187,5 +187,5 @@ async fn send(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Field
         reason: fields.excuse,
     };
     signed.call(request).await?;
-    Ok(Redirect::to(&format!("/cases/{id}")))
+    Ok(page::saved(&format!("/cases/{id}")))
 }

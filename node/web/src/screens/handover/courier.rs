@@ -97,7 +97,7 @@ async fn register(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> 
         (
             "given_by",
             "taken_by",
-            l.t("Кто принял в ведомстве", "Taken for the authority by"),
+            l.t("Кто принял в ведомстве", "Received for the authority by"),
             l.t("Отметить передачу", "Record the handover"),
         )
     } else {
@@ -152,5 +152,5 @@ async fn hand_over(
     let Signers { request, given_by, taken_by } = form;
     let meta = forms::meta(&request, 0);
     signed.call(v1::HandOverTransferRequest { meta, transfer_id: id, given_by, taken_by }).await?;
-    Ok(Redirect::to("/courier"))
+    Ok(page::saved("/courier"))
 }

@@ -118,15 +118,15 @@ async fn render_at(
             offices::sections(signed, &names, &listed.transfers),
         )?,
     };
-    let heading = l.t("Передача документов", "Transfer of documents");
+    let heading = l.t("Передача документов", "Document transfers");
     let content = html! {
         h1 { (heading) }
         (outcome.render(l))
         @if is_sending { p { a href="/transfers" { (l.t("Отметить то, что пришло из ведомства", "Record what has come from an authority")) } } }
         @else { (return_form(l, "/transfers", outcome)) }
-        @if scanning { p { a href="/transfers" { (l.t("Что ждёт передачи", "What is ready to go")) } } } @else {
+        @if scanning { p { a href="/transfers" { (l.t("Что ждёт передачи", "What is ready to send")) } } } @else {
             section #sets {
-                h2 { (l.t("Ждут передачи", "Ready to go")) }
+                h2 { (l.t("Ждут передачи", "Ready to send")) }
                 (waiting(signed, &titles, &sets, &listed.transfers))
             }
             (papers::work_list(signed, true, token).await?)
@@ -140,7 +140,7 @@ async fn render_at(
         }
         (between_offices)
         section #unfinished {
-            h2 { (l.t("Реестры в работе", "Registers under way")) }
+            h2 { (l.t("Реестры в работе", "Open registers")) }
             (registers(signed, &titles, &names, &listed.transfers)?)
             p { a href="/transfers/all" { (l.t("Все реестры передачи", "All transfer registers")) } }
         }

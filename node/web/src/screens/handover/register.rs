@@ -117,7 +117,7 @@ fn lines(signed: &SignedIn, transfer: &v1::Transfer, titles: &Titles, here: &str
     html! {
         section #lines {
             h2 {
-                (l.t("Дела в реестре", "Cases on it")) " " span.count { (transfer.cases) }
+                (l.t("Дела в реестре", "Cases on the register")) " " span.count { (transfer.cases) }
                 @if transfer.out > 0 { " " span.tag.soon #out { (if between { l.t("в пути: ", "on the way: ") } else { l.t("не вернулось: ", "still out: ") }) (transfer.out) } }
             }
             @if transfer.lines.is_empty() { (empty_message(l.t("Ни одного", "None"))) } @else {
@@ -137,7 +137,7 @@ fn lines(signed: &SignedIn, transfer: &v1::Transfer, titles: &Titles, here: &str
                                 (super::open_tasks(l, &line.tasks))
                             }
                             @if open {
-                                td.actions { (action_form(&format!("{here}/remove"), l.t("Убрать", "Take off"), "", "small", html! { input type="hidden" name="case" value=(case.case_id); })) }
+                                td.actions { (action_form(&format!("{here}/remove"), l.t("Убрать", "Remove"), "", "small", html! { input type="hidden" name="case" value=(case.case_id); })) }
                             } @else if between && line.state() == TransferLineState::Out {
                                 td.stands {
                                     strong { (l.t("В пути", "On the way")) }
@@ -204,7 +204,7 @@ fn offers(l: Language, id: &str, offered: &[v1::ReadyCase], titles: &Titles, her
                         td.actions { @if one.tasks.is_empty() { (action_form(&format!("{here}/add"), l.t("Внести", "Add"), "", "small", html! {
                             input type="hidden" name="case" value=(case.case_id);
                             @if !one.gaps.is_empty() {
-                                (field(Field { id: &format!("reason-{}", case.case_id), name: "reason", label: l.t("Почему без них", "Why without"), required: true, ..Field::default() }))
+                                (field(Field { id: &format!("reason-{}", case.case_id), name: "reason", label: l.t("Почему без них", "Reason for sending it incomplete"), required: true, ..Field::default() }))
                             }
                         })) } }
                     }
@@ -222,7 +222,7 @@ fn to_hand_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Html 
     );
     let taker = match transfer.purpose() {
         TransferPurpose::Office => l.t("Курьер", "Courier"),
-        _ => l.t("Кто принял в ведомстве", "Taken for the authority by"),
+        _ => l.t("Кто принял в ведомстве", "Received for the authority by"),
     };
     html! {
         section #hand-over.panel.unprinted {
@@ -232,12 +232,12 @@ fn to_hand_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Html 
             }
             @if transfer.cases == 0 { p { (l.t("Внесите дела, затем напечатайте реестр.", "Add cases, then print the register.")) } } @else {
                 @if !printed { p { (l.t("Напечатайте реестр и подпишите его вместе с тем, кто забирает документы. Если дела в нём изменятся, печатать надо заново.", "Print the register, and sign it together with whoever takes the paper. If its cases change, it is printed anew.")) } }
-                (action_form(&format!("{here}/print"), if printed { l.t("Напечатать заново", "Print anew") } else { l.t("Напечатать реестр", "Print the register") }, "", if printed || !unready.is_empty() { "small" } else { "" }, html! {}))
+                (action_form(&format!("{here}/print"), if printed { l.t("Напечатать заново", "Print again") } else { l.t("Напечатать реестр", "Print the register") }, "", if printed || !unready.is_empty() { "small" } else { "" }, html! {}))
             }
             @if printed {
                 form method="post" action=(format!("{here}/hand-over")) data-steps {
                     (request())
-                    (field(Field { name: "given_by", label: l.t("Кто передал", "Given by"), value: &signed.me.name, required: true, ..Field::default() }))
+                    (field(Field { name: "given_by", label: l.t("Кто передал", "Handed over by"), value: &signed.me.name, required: true, ..Field::default() }))
                     (field(Field { name: "taken_by", label: taker, required: true, ..Field::default() }))
                     button.second[!unready.is_empty()] { (l.t("Отметить передачу", "Record the handover")) }
                 }
@@ -257,8 +257,8 @@ fn handed_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Html {
             section #handed.panel {
                 dl {
                     dt { (l.t("Передан", "Handed over")) } dd { (time::moment(transfer.handed_over_at.as_ref(), offset(signed, &transfer.office))) }
-                    dt { (l.t("Передал", "Given by")) } dd { (transfer.given_by) }
-                    dt { (l.t("Принял", "Taken by")) } dd { (transfer.taken_by) }
+                    dt { (l.t("Передал", "Handed over by")) } dd { (transfer.given_by) }
+                    dt { (l.t("Принял", "Received by")) } dd { (transfer.taken_by) }
                 }
                 @if let Some(sheet) = &transfer.print {
                     p { a href=(url_with(&format!("/print/{}", sheet.id), &[("back", here)])) { (l.t("Реестр, как он напечатан", "The register as printed")) } }
@@ -330,7 +330,7 @@ async fn remove(
             left_behind: fields.left_behind,
         })
         .await?;
-    Ok(Redirect::to(&path(answer.transfer)))
+    Ok(page::saved(&path(answer.transfer)))
 }
 
 async fn print(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields>) -> PageResult<Redirect> {
@@ -351,7 +351,7 @@ async fn hand_over(
     let Fields { request, given_by, taken_by, .. } = fields;
     let request =
         v1::HandOverTransferRequest { meta: forms::meta(&request, 0), transfer_id: id, given_by, taken_by };
-    Ok(Redirect::to(&path(signed.call(request).await?.transfer)))
+    Ok(page::saved(&path(signed.call(request).await?.transfer)))
 }
 
 async fn back(signed: SignedIn, Path(id): Path<String>, Form(back): Form<ReturnForm>) -> PageResult<Html> {
@@ -364,7 +364,7 @@ async fn cancel(
     Form(fields): Form<Fields>,
 ) -> PageResult<Redirect> {
     signed.call(v1::CancelTransferRequest { meta: forms::meta(&fields.request, 0), transfer_id: id }).await?;
-    Ok(Redirect::to("/transfers"))
+    Ok(page::saved("/transfers"))
 }
 
 async fn attach(Path(id): Path<String>, form: UploadForm) -> PageResult<Redirect> {
@@ -382,5 +382,5 @@ async fn attach(Path(id): Path<String>, form: UploadForm) -> PageResult<Redirect
     if transfer.is_none() {
         return Err(PageError::new(l, "").with_field("signed", l.t("Выберите файл", "Choose a file")));
     }
-    Ok(Redirect::to(&path(transfer)))
+    Ok(page::saved(&path(transfer)))
 }

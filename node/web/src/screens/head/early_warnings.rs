@@ -21,11 +21,11 @@ pub async fn top(visit: &Visit, office: &str) -> Html {
     let found = tokio::time::timeout(LOAD_TIMEOUT, visit.background(request(office))).await;
     let l = visit.l;
     html! {
-        section #signs.unprinted aria-label=(l.t("Признаки проблем", "Signs of trouble")) data-refresh=(url_with("/head/signs/top", &[("office", office)])) {
+        section #signs.unprinted aria-label=(l.t("Признаки проблем", "Early warnings")) data-refresh=(url_with("/head/signs/top", &[("office", office)])) {
             @match found {
                 Ok(Ok(found)) => (first(l, office, &found)),
                 Ok(Err(trouble)) if trouble.status.is_client_error() => p.calm.unknown { (trouble.text) },
-                _ => p.calm.unknown { (l.t("Признаки проблем ещё считаются", "Signs of trouble are being worked out")) },
+                _ => p.calm.unknown { (l.t("Признаки проблем ещё считаются", "The early warnings are being calculated")) },
             }
         }
     }
@@ -65,7 +65,7 @@ fn place(warning: &v1::TroubleSign) -> Html {
 pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Html> {
     let l = signed.l;
     let found = signed.call(request(&query.office)).await?;
-    let title = l.t("Признаки проблем", "Signs of trouble");
+    let title = l.t("Признаки проблем", "Early warnings");
     let content = html! {
         @if found.signs.is_empty() { (empty_message(calm(l))) }
         @for sign in &found.signs {

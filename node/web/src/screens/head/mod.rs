@@ -92,7 +92,7 @@ fn layout(
     ];
     let common = [
         ("/head/reports", l.t("Отчёты", "Reports")),
-        ("/head/signs", l.t("Признаки проблем", "Signs of trouble")),
+        ("/head/signs", l.t("Признаки проблем", "Early warnings")),
     ];
     let pages = own.into_iter().filter(|_| signed.is(Role::Head)).chain(common);
     let path = signed.visit.path.split('?').next().unwrap_or_default();

@@ -58,7 +58,7 @@ pub async fn show(signed: SignedIn, Query(query): Query<PageQuery>) -> PageResul
         table #network {
             (columns(l, &[
                 Column::Text("Офис", "Office"), Column::Text("Дел в работе", "Cases in progress"), Column::Text("Просрочено", "Overdue"),
-                Column::Text("Пора передать в ведомство", "Due to be passed on"), Column::Text("Телефон", "Telephone"),
+                Column::Text("Пора передать в ведомство", "Due to be sent"), Column::Text("Телефон", "Telephone"),
             ]))
             tbody { @for row in rows { (row) } }
         }

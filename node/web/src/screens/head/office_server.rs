@@ -17,5 +17,5 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> P
             (office_server::retire_form(l, &servers))
         }
     };
-    Ok(frame(&signed, office, l.t("Офисный сервер", "Office machine"), content).await)
+    Ok(frame(&signed, office, l.t("Офисный сервер", "Office server"), content).await)
 }

@@ -43,7 +43,7 @@ pub async fn show(signed: SignedIn, Query(mut query): Query<StatsQuery>) -> Page
     let cards = [
         (l.t("Оценено дел", "Cases rated"), total.cases),
         (l.t("Передано в «Ваш контроль»", "Passed to the monitoring"), summary.passed),
-        (l.t("Ждут передачи", "Waiting to be passed"), summary.waiting),
+        (l.t("Ждут передачи", "Waiting to be sent"), summary.waiting),
         (l.t("Не приняты там", "Rejected there"), summary.failed),
         (l.t("Остаются в регионе", "Stay in the region"), summary.kept_only),
     ];
@@ -65,13 +65,13 @@ pub async fn show(signed: SignedIn, Query(mut query): Query<StatsQuery>) -> Page
             button.second { (l.t("Показать", "Show")) }
         }
         dl.cards { @for (words, count) in cards { div { dt { (words) } dd { (count) } } } }
-        @if total.cases == 0 { (empty_message(l.t("За эти дни оценок нет", "There are no marks of these days"))) }
+        @if total.cases == 0 { (empty_message(l.t("За эти дни оценок нет", "There are no ratings for these days"))) }
         @else if total.criteria.is_empty() { (note(l, false, few)) }
         @else {
             h2 #by-criterion { (l.t("По критериям", "By criterion")) }
             div.wide tabindex="0" role="region" aria-labelledby="by-criterion" { table #criteria {
                 thead { tr {
-                    th { (l.t("Критерий", "Criterion")) } th.number { (l.t("Средний балл", "Mean")) }
+                    th { (l.t("Критерий", "Criterion")) } th.number { (l.t("Средний балл", "Average")) }
                     @for mark in 1..=5 { th.number { "«" (mark) "»" } }
                 } }
                 tbody { @for ((_, russian, english), one) in CRITERIA.into_iter().zip(&total.criteria) { tr {
@@ -94,5 +94,5 @@ pub async fn show(signed: SignedIn, Query(mut query): Query<StatsQuery>) -> Page
             @if summary.services.iter().any(|service| service.criteria.is_empty()) { p { small { (few) } } }
         }
     };
-    Ok(frame(&signed, office, l.t("Оценки качества", "Quality marks"), content).await)
+    Ok(frame(&signed, office, l.t("Оценки качества", "Ratings"), content).await)
 }

@@ -202,7 +202,7 @@ impl Statistics {
             } @else {
                 // The `target` attribute makes the browser follow the link instead of the script, because the
                 // response is a file.
-                p.unprinted { a.button href=(url_with("/head/period.csv", &file)) target="_self" { (l.t("Скачать для Excel", "Download for Excel")) } }
+                p.bar.unprinted { a.button.second href=(url_with("/head/period.csv", &file)) target="_self" { (l.t("Скачать для Excel", "Download for Excel")) } }
                 (self.markup(l))
             }
         }
@@ -247,7 +247,7 @@ impl Statistics {
                 Some(Bar { label: hour.clone(), value, value_label: shown, bad: value > norm })
             })
             .collect();
-        let line = format!("{} {} {}", l.t("Норма:", "Norm:"), self.norm, l.t("мин", "min"));
+        let line = format!("{} {} {}", l.t("Норма:", "Target:"), self.norm, l.t("мин", "min"));
         html! {
             div.charts {
                 (chart::bars(l.t("Посетителей по часам", "Visitors by hour"), &visits, None))

@@ -97,7 +97,7 @@ async fn phone(device: Device, Form(sent): Form<RatingForm>) -> Html {
     let content = html! {
         form.code method="post" action="/kiosk/mark/give" {
             (request()) (sent.hidden_fields())
-            button.without { (l.t("Отправить оценку без телефона", "Send my marks without a number")) }
+            button.without { (l.t("Отправить оценку без телефона", "Send my ratings without a number")) }
         }
         form.code.long method="post" action="/kiosk/mark/give" {
             (request()) (sent.hidden_fields())

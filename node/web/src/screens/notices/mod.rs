@@ -67,13 +67,13 @@ pub async fn offer(signed: &SignedIn, applicant: &Fields) -> PageResult<Html> {
             "mail",
             "email",
             l.t("Письма на адрес", "Mail to"),
-            l.t("Для писем нужна электронная почта заявителя", "Mail needs an address"),
+            l.t("Для писем нужна электронная почта заявителя", "E-mail needs an address"),
         ),
     ];
     Ok(html! {
         @if !channels.is_empty() {
             fieldset #notify.panel {
-                legend { (l.t("Сообщать о ходе дела, если заявитель согласен", "Tell how the case goes, if the applicant agrees")) }
+                legend { (l.t("Сообщать о ходе дела, если заявитель согласен", "Send status updates, if the applicant agrees")) }
                 @for (_, name, words, lacking) in offers.iter().filter(|(way, ..)| channels.iter().any(|one| one == way)) {
                     @let to = contact(applicant, name);
                     @if to.is_empty() { p { small { (lacking) } } }
@@ -291,5 +291,5 @@ async fn choose(signed: SignedIn, Path(id): Path<String>, Form(form): Form<Choic
             .find(|name| error.details.contains_key(*name))
             .map_or(error, invalid)
     })?;
-    Ok(Redirect::to(&format!("/cases/{id}")).into_response())
+    Ok(page::saved(&format!("/cases/{id}")).into_response())
 }

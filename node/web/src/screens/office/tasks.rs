@@ -30,7 +30,7 @@ pub(super) async fn show(signed: SignedIn, Query(query): Query<TasksQuery>) -> P
         @for task in &tasks { (card(l, office, task)) }
         p {
             @if query.after > 0 { a href=(page_url("")) { (l.t("К началу", "To the first")) } " " }
-            @if let Some(last) = tasks.last().filter(|_| more) { a href=(page_url(&last.number.to_string())) { (l.t("Дальше", "Further")) } }
+            @if let Some(last) = tasks.last().filter(|_| more) { a href=(page_url(&last.number.to_string())) { (l.t("Дальше", "Next")) } }
         }
     };
     Ok(page::full(&signed, title, content))
@@ -91,7 +91,7 @@ pub(super) async fn close(signed: SignedIn, Form(form): Form<CloseForm>) -> Page
     let to = url_with(PATH, &[("office", &form.office), ("closed", &form.number.to_string())]);
     let meta = forms::meta(&form.request, 0);
     signed.call(v1::CloseOfficeTaskRequest { meta, office: form.office, number: form.number, note }).await?;
-    Ok(Redirect::to(&to))
+    Ok(page::saved(&to))
 }
 
 #[cfg(test)]

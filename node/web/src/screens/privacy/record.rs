@@ -96,7 +96,7 @@ pub(super) async fn hold(signed: SignedIn, form: Posted) -> PageResult<Redirect>
         release: form.has("release"),
     };
     signed.call(request).await.map_err(PageError::placed)?;
-    Ok(Redirect::to(&url_with(PATH, &[("record", form.get("record"))])))
+    Ok(page::saved(&url_with(PATH, &[("record", form.get("record"))])))
 }
 
 pub(super) async fn erase(signed: SignedIn, form: Posted) -> PageResult<Redirect> {
@@ -111,7 +111,7 @@ pub(super) async fn erase(signed: SignedIn, form: Posted) -> PageResult<Redirect
         confirm_hold: form.has("confirm-hold"),
     };
     signed.call(request).await.map_err(PageError::placed)?;
-    Ok(Redirect::to(&url_with(PATH, &[("record", form.get("record"))])))
+    Ok(page::saved(&url_with(PATH, &[("record", form.get("record"))])))
 }
 
 pub(super) async fn holds(signed: SignedIn, Query(query): Query<Posted>) -> PageResult<Html> {

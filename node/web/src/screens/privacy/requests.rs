@@ -65,7 +65,7 @@ pub(super) async fn list(signed: SignedIn, Query(query): Query<Posted>) -> PageR
     let found = signed.call(request).await?;
     let content = html! {
         p {
-            a.button #new href="/privacy/new" { (l.t("Принять обращение", "Take a request")) } " "
+            a.button #new href="/privacy/new" { (l.t("Принять обращение", "Record a request")) } " "
             @if open_only { a href="/privacy?all=1" { (l.t("Показать и закрытые", "Show closed ones too")) } }
         }
         @if found.requests.is_empty() { (empty_message(l.t("Обращений нет.", "There are no requests."))) } @else {
@@ -224,14 +224,14 @@ pub(super) async fn extend(signed: SignedIn, Path(id): Path<String>, form: Poste
     let (meta, here) = (form.meta(), path(&id));
     let request = v1::ExtendPrivacyRequestRequest { meta, request: id, reason: form.text("reason") };
     signed.call(request).await.map_err(PageError::placed)?;
-    Ok(Redirect::to(&here))
+    Ok(page::saved(&here))
 }
 
 pub(super) async fn close(signed: SignedIn, Path(id): Path<String>, form: Posted) -> PageResult<Redirect> {
     let (meta, here, refused) = (form.meta(), path(&id), form.text("result") == "refused");
     let request = v1::ClosePrivacyRequestRequest { meta, request: id, refused, answer: form.text("answer") };
     signed.call(request).await.map_err(PageError::placed)?;
-    Ok(Redirect::to(&here))
+    Ok(page::saved(&here))
 }
 
 pub(super) async fn answer(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {

@@ -158,7 +158,7 @@ pub(super) async fn operator(signed: SignedIn, Query(query): Query<Posted>) -> P
                 @let hint = if kind == "consent-withdrawal" { l.t("календарных дней", "calendar days") } else { l.t("рабочих дней", "working days") };
                 (field(Field { name: kind, label, hint, value: &days, required: true, digits: true, ..Field::default() }))
             }
-            button { (l.t("Сохранить", "Save")) }
+            div.save { button { (l.t("Сохранить", "Save")) } }
         }
     };
     Ok(frame(&signed, OPERATOR, "", content))

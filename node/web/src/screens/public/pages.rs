@@ -28,7 +28,7 @@ pub fn frame(l: Language, title: &str, content: Html) -> Html {
 /// Renders the link to the JSON file with a page's data.
 pub fn data_link(l: Language, file: &str, month: &str) -> Html {
     let address = link(Language::Russian, &format!("/public/data/{file}"), &[("month", month)]);
-    html! { p.data { a href=(address) target="_blank" { (l.t("Эти сведения для программ (JSON)", "The same for programs (JSON)")) } } }
+    html! { p.data { a href=(address) target="_blank" { (l.t("Эти сведения для программ (JSON)", "This data as JSON")) } } }
 }
 
 pub fn home(l: Language, catalogue: Catalogue<'_>, all: &[v1::PublishedOffice]) -> Html {
@@ -41,7 +41,7 @@ pub fn home(l: Language, catalogue: Catalogue<'_>, all: &[v1::PublishedOffice]) 
             l.t("Выберите услугу и время", "Choose a service and a time"),
         ),
         (
-            "/status".to_owned(),
+            link(l, "/status", &[]),
             "status",
             l.t("Проверить готовность", "Check your case"),
             l.t("По номеру и коду с расписки", "By the receipt's number and code"),

@@ -243,7 +243,9 @@ fn carry_over(l: Language, old: &Form, new: &Form, answers: &Answers) -> (Answer
         let inside = format!("{path}.");
         kept.iter().any(|(one, text)| !text.is_empty() && (one == path || one.starts_with(&inside)))
     };
-    let lost = lines(old, answers, l == Language::English).into_iter().filter(|line| !is_kept(&line.path));
+    let lost = lines(&crate::ui::english::choices(l, old), answers, l == Language::English)
+        .into_iter()
+        .filter(|line| !is_kept(&line.path));
     let lost = lost.filter_map(|line| Some(format!("{}: {}", line.label, line.value?))).collect();
     (carried, lost)
 }

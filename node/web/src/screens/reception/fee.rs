@@ -18,7 +18,6 @@ use crate::{
     ui::labels::{roubles, typed_sum},
 };
 use okno_application::{kopecks, limits::CODE_MAX};
-use okno_client::money;
 
 /// The data kind that lists a payer's payments in GIS GMP.
 const PAYMENTS_KIND: &str = "gmp.payments-by-payer";
@@ -88,7 +87,8 @@ impl Payment {
             _ if reference.is_empty() && typed.is_empty() => return Some(payment),
             _ if reference.is_empty() => (
                 "fee_reference",
-                l.t("Впишите УИН или номер квитанции", "Type the UIN or the receipt's number").to_owned(),
+                l.t("Впишите УИН или номер квитанции", "Enter the payment id (UIN) or the receipt number")
+                    .to_owned(),
             ),
             _ if reference.chars().count() > CODE_MAX => {
                 ("fee_reference", l.t("Слишком длинно", "Too long").to_owned())
@@ -103,7 +103,11 @@ impl Payment {
             ),
             Some(paid) if paid < payment.due && (!takes_parts || paid == 0) => (
                 "fee_paid",
-                format!("{} {}", l.t("Не хватает", "The payment is short by"), roubles(payment.due - paid)),
+                format!(
+                    "{} {}",
+                    l.t("Не хватает", "The payment is short by"),
+                    roubles(l, payment.due - paid)
+                ),
             ),
             Some(paid) => {
                 return Some(Self {
@@ -294,7 +298,7 @@ pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Html
     let exemptions =
         fee.exemptions.iter().filter(|one| one.kopecks < fee.kopecks.max(1) || one.code == payment.exemption);
     let exemptions = Vec::from_iter(exemptions.map(|one| {
-        (one.code.as_str(), format!("{} — {}", roubles(one.kopecks), service::text(l, one.name.as_ref())))
+        (one.code.as_str(), format!("{} — {}", roubles(l, one.kopecks), service::text(l, one.name.as_ref())))
     }));
     let options = [("", l.t("Нет", "None"))]
         .into_iter()
@@ -303,11 +307,11 @@ pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Html
         let error = payment.errors.get(name).map_or("", String::as_str);
         field(Field { name, label, hint, value: draft.get(name), error, focus, ..Field::default() })
     };
-    let usual = match draft.get("fee_slip").parse() {
+    let usual = match draft.get("fee_slip").parse::<u64>() {
         Ok(sum) => format!(
             "{} {}",
             l.t("Пусто — как в напечатанной квитанции:", "Empty: as on the printed slip:"),
-            roubles(sum)
+            roubles(l, sum)
         ),
         Err(_) => l.t("Пусто — ровно сколько нужно", "Empty: exactly the sum due").to_owned(),
     };
@@ -315,7 +319,7 @@ pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Html
         fieldset #paying {
             legend { (service::text(l, fee.name.as_ref())) ": " @match payment.assessed.unwrap_or(fee.kopecks) {
                 0 if fee.assessed_above.is_some() => (l.t("зависит от стоимости", "it depends on the value")),
-                full => (roubles(full * batch::count(draft, service))),
+                full => (roubles(l, full * batch::count(draft, service))),
             } }
             input type="hidden" name=(STORED) value=(Note::of(draft).fee_digest());
             input type="hidden" name=(SHOWN) value=(digest_of(draft));
@@ -328,13 +332,13 @@ pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Html
                 }
             }
             div.row {
-                (input("fee_reference", l.t("УИН или номер квитанции", "UIN or the receipt's number"), "", focus && is_awaited(reception, service)))
+                (input("fee_reference", l.t("УИН или номер квитанции", "Payment id (UIN) or receipt number"), "", focus && is_awaited(reception, service)))
                 @if !reception.signed.visit.is_offline() {
                     input type="hidden" name="fee_checked" value="";
                     label.one { input type="checkbox" name="fee_checked" value="1" checked[draft.has("fee_checked")]; (l.t("Сумма и получатель проверены", "The sum and the payee are checked")) }
                 }
                 (input("fee_paid", l.t("Уплачено, руб.", "Paid, in roubles"), &usual, false))
-                @if !exemptions.is_empty() { (choice("fee_exemption", l.t("Льгота и сумма с ней", "Exemption and the sum with it"), &payment.exemption, options)) }
+                @if !exemptions.is_empty() { (choice("fee_exemption", l.t("Льгота и сумма с ней", "Exemption and reduced fee"), &payment.exemption, options)) }
             }
             (offline_note(reception))
         }
@@ -345,7 +349,7 @@ pub fn inputs(reception: &Reception, service: &v1::Service, focus: bool) -> Html
 pub fn summary(reception: &Reception, fee: &v1::Fee, payment: &Payment) -> Html {
     let l = reception.l;
     html! {
-        p { (service::text(l, fee.name.as_ref())) ": " strong { @if payment.is_unassessed { (l.t("не рассчитана", "not calculated")) } @else { (roubles(payment.due)) } } }
+        p { (service::text(l, fee.name.as_ref())) ": " strong { @if payment.is_unassessed { (l.t("не рассчитана", "not calculated")) } @else { (roubles(l, payment.due)) } } }
         (counted(l, payment))
         @if let Some(exemption) = fee.exemptions.iter().find(|one| one.code == payment.exemption) {
             p { (l.t("Льгота: ", "Exemption: ")) (service::text(l, exemption.name.as_ref())) }
@@ -353,7 +357,7 @@ pub fn summary(reception: &Reception, fee: &v1::Fee, payment: &Payment) -> Html 
         @if let Some(error) = payment.errors.values().next() {
             p.note role="status" { (l.t("Проверьте оплату. ", "Check the payment. ")) (error) }
         } @else if !payment.reference.is_empty() {
-            p { (l.t("Оплачено: ", "Paid: ")) (roubles(payment.paid)) ", " (payment.reference) @if !payment.checked { " " (Tag::Soon.of(l.t("не проверено", "not checked"))) } }
+            p { (l.t("Оплачено: ", "Paid: ")) (roubles(l, payment.paid)) ", " (payment.reference) @if !payment.checked { " " (Tag::Soon.of(l.t("не проверено", "not checked"))) } }
             (offline_note(reception))
         }
         @if payment.errors.is_empty() && (payment.unpaid() > 0 || payment.is_unassessed) {
@@ -367,7 +371,7 @@ pub fn summary(reception: &Reception, fee: &v1::Fee, payment: &Payment) -> Html 
 /// Renders what counts beside the typed payment.
 fn counted(l: Language, payment: &Payment) -> Html {
     html! {
-        @if payment.other > 0 { p { (l.t("Уже зачтено: ", "Counted already: ")) (roubles(payment.other)) } }
+        @if payment.other > 0 { p { (l.t("Уже зачтено: ", "Already credited: ")) (roubles(l, payment.other)) } }
         @if payment.awaits_move {
             p.note role="status" { (l.t(
                 "Оплата аннулированного дела ещё не учтена. Нажмите «Дальше» на шаге «Документы»: тогда станет видно, нужна ли доплата.",
@@ -455,7 +459,7 @@ async fn payments(reception: &Reception) -> PageResult<Html> {
             @for one in &found {
                 p {
                     button.small form="fee" name="payment" value={ (one.amount / 100) "," (format!("{:02}", one.amount % 100)) " " (one.id) } {
-                        (l.t("Зачесть ", "Take ")) (money::roubles(one.amount))
+                        (l.t("Зачесть ", "Credit ")) (roubles(l, one.amount))
                     }
                     " " (time::day(&one.date)) " · " (one.purpose)
                 }

@@ -18,6 +18,8 @@ const PREFIX: &str = "parked.";
 const LIST: &str = "parked-list";
 /// The number of cases whose drafts are looked up at once.
 const LOOKUPS_AT_ONCE: usize = 8;
+/// The number of parked receptions on the queue's page.
+const LATEST_MAX: usize = 5;
 
 pub fn is_parked(reception: &Reception) -> bool {
     reception.place().1.starts_with(PREFIX)
@@ -160,37 +162,64 @@ pub async fn list(signed: SignedIn, Query(query): Query<ParkedQuery>) -> PageRes
             found.extend(parked_in(&signed, closed).await?);
         }
     }
-    let seconds = |one: &Reception| one.fields.get("parked_at").parse::<i64>().unwrap_or_default();
-    found.sort_by_key(|one| std::cmp::Reverse(seconds(one)));
-    let services = names::service_titles(&signed.visit).await?;
-    let title = l.t("Отложенные приёмы", "Parked receptions");
+    let is_empty = found.is_empty();
+    let rows = table(&signed, found, usize::MAX).await?;
     let content = html! {
-        h1 { (title) }
         @if query.done { (note(l, true, l.t("Приём отложен, пройденные шаги сохранены.", "The reception is parked with its completed steps."))) }
-        @if found.is_empty() { (empty_message(l.t("Отложенных приёмов нет.", "No reception is parked."))) }
+        @if is_empty { (empty_message(l.t("Отложенных приёмов нет.", "No reception is parked."))) }
         @else {
             div.field {
                 label for="who" { (l.t("Фамилия, услуга или талон", "Name, service or ticket")) }
                 input #who type="search" autocomplete="off" autofocus data-narrow="#parked";
             }
-            table.cases {
-                (columns(l, &[
-                    Column::Text("Заявитель", "Applicant"), Column::Text("Услуга", "Service"), Column::Text("Талон", "Ticket"),
-                    Column::Text("Когда", "When"),
-                ]))
-                tbody #parked {
-                    @for reception in &found {
-                        @let people = Vec::from_iter(parties::all(&reception.fields).iter().map(people::name)).join(", ");
-                        tr {
-                            td { a href=(url_with("/reception", &[("of", &reception.name)])) { @if people.is_empty() { (l.t("Имя не записано", "No name yet")) } @else { (people) } } }
-                            td { (names::named(&services, reception.fields.get("service"))) }
-                            td { (reception.fields.get("parked_ticket")) }
-                            td.date { (time::moment(Some(&prost_types::Timestamp { seconds: seconds(reception), nanos: 0 }), office.utc_offset_minutes)) }
-                        }
+            (rows)
+        }
+    };
+    Ok(desk::frame(&signed, l.t("Отложенные приёмы", "Parked receptions"), content))
+}
+
+/// Renders the latest parked receptions for the queue's page. A failure is only noted, because the queue must open.
+pub async fn latest(signed: &SignedIn, office: &str) -> Html {
+    let l = signed.l;
+    let section = async {
+        let found = parked(signed, &listed(signed, office).await?.0).await?;
+        let count = found.len();
+        if count == 0 {
+            return Ok(html! {});
+        }
+        let rows = table(signed, found, LATEST_MAX).await?;
+        PageResult::Ok(html! { section #parked-latest {
+            h2 { (l.t("Отложенные приёмы", "Parked receptions")) " " span.count { (count) } }
+            (rows)
+        } })
+    };
+    section.await.unwrap_or_else(|error| error.unloaded(l.t("отложенные приёмы", "the parked receptions")))
+}
+
+/// Renders at most so many receptions, the last parked first.
+async fn table(signed: &SignedIn, mut found: Vec<Reception>, most: usize) -> PageResult<Html> {
+    let (l, offset) = (signed.l, signed.office()?.utc_offset_minutes);
+    let seconds = |one: &Reception| one.fields.get("parked_at").parse::<i64>().unwrap_or_default();
+    found.sort_by_key(|one| std::cmp::Reverse(seconds(one)));
+    found.truncate(most);
+    let services = names::service_titles(&signed.visit).await?;
+    Ok(html! {
+        table.cases {
+            (columns(l, &[
+                Column::Text("Заявитель", "Applicant"), Column::Text("Услуга", "Service"), Column::Text("Талон", "Ticket"),
+                Column::Text("Когда", "When"),
+            ]))
+            tbody #parked {
+                @for reception in &found {
+                    @let people = Vec::from_iter(parties::all(&reception.fields).iter().map(people::name)).join(", ");
+                    tr {
+                        td { a href=(url_with("/reception", &[("of", &reception.name)])) { @if people.is_empty() { (l.t("Имя не записано", "No name yet")) } @else { (people) } } }
+                        td { (names::named(&services, reception.fields.get("service"))) }
+                        td { (reception.fields.get("parked_ticket")) }
+                        td.date { (time::moment(Some(&prost_types::Timestamp { seconds: seconds(reception), nanos: 0 }), offset)) }
                     }
                 }
             }
         }
-    };
-    Ok(page::full(&signed, title, content))
+    })
 }

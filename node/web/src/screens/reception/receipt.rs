@@ -3,7 +3,7 @@
 
 use super::{
     draft::{ISSUING_OFFICE, Reception},
-    moving, people, visits,
+    moving, people, receipt_guide, visits,
 };
 use crate::{
     prelude::*,
@@ -76,6 +76,7 @@ pub async fn show(signed: SignedIn, Path(id): Path<String>, Query(query): Query<
             }
         }
     };
+    let guide = receipt_guide::panel(&signed, &case).await;
     let content = html! {
         h1.unseen { (title) }
         div.after.unprinted {
@@ -97,6 +98,7 @@ pub async fn show(signed: SignedIn, Path(id): Path<String>, Query(query): Query<
                 a href=(format!("/cases/{id}")) { (l.t("Открыть дело", "Open the case")) }
             }
         }
+        (guide)
         (sheet)
     };
     Ok(page::full(&signed, title, content).into_response())

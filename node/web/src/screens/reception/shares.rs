@@ -289,7 +289,7 @@ pub async fn left_behind(reception: &Reception) -> PageResult<Html> {
         @for case in dropped(reception).await?.iter().filter(|case| left(case) > 0) {
             p.note role="status" {
                 (l.t("Оплата за прежнюю услугу или объект здесь не зачтена: ", "A payment for the earlier service or object does not count here: "))
-                (labels::roubles(left(case))) " "
+                (labels::roubles(l, left(case))) " "
                 a href={ "/cases/" (case.case_id) "#fee" } { (l.t("Оформить возврат", "Apply for its refund")) }
             }
         }

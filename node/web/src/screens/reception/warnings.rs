@@ -46,7 +46,7 @@ impl Warnings {
                     "Уплачено меньше, чем нужно сейчас. Не хватает",
                     "Less was paid than is due now. The payment is short by"
                 ),
-                labels::roubles(payment.unpaid())
+                labels::roubles(l, payment.unpaid())
             ));
         }
         let others = [
@@ -210,7 +210,7 @@ pub async fn notes(reception: &Reception, contents: &Contents, is_immediate: boo
         } }
         @if !missing.is_empty() { p.note role="status" { (l.t("Не принесли: ", "Missing: ")) (missing.join(", ")) } }
         @if let Some(payment) = contents.payment.as_ref().filter(|payment| payment.unpaid() > 0 && payment.reference.is_empty() && !payment.awaits_move) {
-            p.note role="status" { (l.t("Не оплачено: ", "Not paid: ")) (labels::roubles(payment.unpaid())) }
+            p.note role="status" { (l.t("Не оплачено: ", "Not paid: ")) (labels::roubles(l, payment.unpaid())) }
         }
         (super::shares::left_behind(reception).await?)
         @if !is_immediate && !parties.iter().any(|party| party.has("phone") || party.has("rep_phone")) {

@@ -176,5 +176,5 @@ async fn change(
     Form(form): Form<ChoiceForm>,
 ) -> PageResult<Redirect> {
     choose(&signed, &id, form).await?;
-    Ok(Redirect::to(&format!("/cases/{id}#offices")))
+    Ok(page::saved(&format!("/cases/{id}#offices")))
 }

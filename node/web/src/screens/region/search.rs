@@ -105,5 +105,5 @@ async fn collect_here(
     Form(form): Form<ChoiceForm>,
 ) -> PageResult<Redirect> {
     paper::choose(&signed, &id, form).await?;
-    Ok(Redirect::to(&format!("/region/cases/{id}")))
+    Ok(page::saved(&format!("/region/cases/{id}")))
 }

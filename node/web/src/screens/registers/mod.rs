@@ -46,7 +46,7 @@ fn search(l: Language, (action, personal): (&str, bool), search_text: &str, hint
 /// Renders the link to a list's next page, if there is one.
 pub(super) fn next_page_link(l: Language, path: &str, params: &[(&str, &str)], token: &str) -> Html {
     let next = url_with(path, &[params, &[("page", token)]].concat());
-    html! { @if !token.is_empty() { p.onward { a.button.second #further href=(next) { (l.t("Дальше", "Further")) } } } }
+    html! { @if !token.is_empty() { p.onward { a.button.second #further href=(next) { (l.t("Дальше", "Next")) } } } }
 }
 
 /// Formats a register value for display, according to its column's kind.
@@ -93,7 +93,7 @@ fn listing(
         @if search_text.is_empty() { (next_page_link(l, path, &[], next)) } @else if !next.is_empty() {
             form.onward method="post" action=(find) data-personal {
                 input type="hidden" name="q" value=(search_text);
-                button.second #further name="page" value=(next) { (l.t("Дальше", "Further")) }
+                button.second #further name="page" value=(next) { (l.t("Дальше", "Next")) }
             }
         }
     }

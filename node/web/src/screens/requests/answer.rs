@@ -98,7 +98,7 @@ fn fragment(visit: &Visit, id: &str, response: &v1::GetAnswerResponse, offset: i
             } } }
             @if !request.letter && !response.forgotten && is_open { div.onward.unprinted {
                 @if is_awaited(&request) {
-                    (action_form(&format!("/cases/{id}/asks/give-up"), l.t("Не ждать ответа", "Wait no longer"), "", "small", hidden("number", request.asking)))
+                    (action_form(&format!("/cases/{id}/asks/give-up"), l.t("Не ждать ответа", "Stop waiting"), "", "small", hidden("number", request.asking)))
                     (super::restart::button(l, id, request.number))
                 } @else {
                     @if answer.more { (action_form(&again, l.t("Запросить следующую страницу", "Ask for the next page"), "", "", html! { (hidden("number", request.number)) (hidden("next_page", true)) })) }

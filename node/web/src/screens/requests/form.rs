@@ -179,7 +179,9 @@ pub(super) async fn send(
     if !faults.is_empty() && faults.keys().all(|name| request.values.contains_key(name)) {
         let error = PageError::new(
             signed.l,
-            signed.l.t("Запрос не отправлен: исправьте отмеченное", "It was not sent: mend what is marked"),
+            signed
+                .l
+                .t("Запрос не отправлен: исправьте отмеченное", "It was not sent: correct the marked fields"),
         );
         return Err(faults
             .into_iter()

@@ -168,7 +168,7 @@ fn advice(l: Language, request: &v1::KindExchange, offline_ms: Option<i64>) -> &
             "The request is recorded, and leaves when the line is back: do not repeat it.",
         ),
         ("sent", ..) if offline_ms.is_some() => {
-            l.t("Ответ будет виден, когда появится связь.", "The answer is seen when the line is back.")
+            l.t("Ответ будет виден, когда появится связь.", "The answer will appear when the connection is back.")
         }
         ("planned", ..) => l.t("Уйдёт, когда придёт ответ на предыдущий запрос.", "It leaves when the one before is answered."),
         ("sent", "paused", _) => l.t(

@@ -3,7 +3,6 @@
 
 use super::hidden;
 use crate::{prelude::*, screens::prints};
-use okno_client::money::roubles;
 
 /// Renders a label and its value, or nothing if the value is empty.
 fn fact(label: &str, value: &str) -> Html {
@@ -49,11 +48,11 @@ pub(super) fn charges(l: Language, print: &str, charges: &[v1::StateCharge], pri
         h2 { (l.t("Начисления", "Charges")) " " span.count { (charges.len()) } }
         @for one in charges { article.money data-uin=(one.uin) data-standing=(one.standing) {
             h3 {
-                (roubles(one.amount)) @if !one.date.is_empty() { (l.t(" от ", " of ")) (time::day(&one.date)) } " "
+                (labels::roubles(l, one.amount)) @if !one.date.is_empty() { (l.t(" от ", " of ")) (time::day(&one.date)) } " "
                 @match one.standing.as_str() {
                     "annulled" => { span.tag.idle { (l.t("аннулировано", "annulled")) } }
-                    "paid" => { span.tag.paid { (l.t("оплачено", "paid")) @if one.to_pay < 0 { (l.t(", переплата ", ", overpaid by ")) (roubles(one.to_pay.saturating_neg())) } } }
-                    _ => { span.tag.soon { (l.t("к оплате ", "to pay: ")) (roubles(one.to_pay)) } }
+                    "paid" => { span.tag.paid { (l.t("оплачено", "paid")) @if one.to_pay < 0 { (l.t(", переплата ", ", overpaid by ")) (labels::roubles(l, one.to_pay.saturating_neg())) } } }
+                    _ => { span.tag.soon { (l.t("к оплате ", "to pay: ")) (labels::roubles(l, one.to_pay)) } }
                 }
             }
             dl {
@@ -76,7 +75,7 @@ pub(super) fn payments(l: Language, payments: &[v1::StatePayment]) -> Html {
         h2 { (l.t("Платежи", "Payments")) " " span.count { (payments.len()) } }
         @for one in payments { article.money {
             h3 {
-                (roubles(one.amount)) @if !one.date.is_empty() { (l.t(" от ", " of ")) (time::day(&one.date)) } " "
+                (labels::roubles(l, one.amount)) @if !one.date.is_empty() { (l.t(" от ", " of ")) (time::day(&one.date)) } " "
                 @if one.annulled { (Tag::Late.of(l.t("платёж аннулирован", "annulled"))) }
             }
             dl {

@@ -100,7 +100,7 @@ impl Posted {
 pub async fn one(signed: SignedIn, Path(id): Path<String>, posted: Posted) -> PageResult {
     posted.check(&signed)?;
     posted.assign(&signed, &id, posted.get("seen")).await?;
-    Ok(Redirect::to(&format!("/cases/{id}")).into_response())
+    Ok(page::saved(&format!("/cases/{id}")).into_response())
 }
 
 /// Fetches the unfinished cases that match a filter. Also returns whether there are more than one submission takes.

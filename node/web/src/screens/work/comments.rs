@@ -105,7 +105,7 @@ pub async fn add(signed: SignedIn, Path(id): Path<String>, Form(form): Form<NewC
         Err(error) if error.is(reason::FIELD_TOO_LONG) => {
             Err(wrong(l.t("Сократите текст до 1000 знаков.", "Shorten the text to 1,000 characters.")))
         }
-        outcome => outcome.map(|_| Redirect::to(&format!("/cases/{id}#comments")).into_response()),
+        outcome => outcome.map(|_| page::saved(&format!("/cases/{id}#comments")).into_response()),
     }
 }
 

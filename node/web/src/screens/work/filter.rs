@@ -129,7 +129,7 @@ impl Filter {
             ("", l.t("Любой", "Any")),
             ("overdue", l.t("Просрочено", "Overdue")),
             ("due", l.t("Сегодня или прошёл", "Today or overdue")),
-            ("transfer", l.t("Пора передать в ведомство", "Due to be passed on")),
+            ("transfer", l.t("Пора передать в ведомство", "Due to be sent")),
         ];
         let orders = [
             ("", l.t("Сначала новые", "Newest first")),

@@ -29,7 +29,7 @@ pub const fn label(l: Language, queue: Queue) -> &'static str {
         Queue::Decide => l.t("Принять решение", "To decide"),
         Queue::Prepare => l.t("Подготовить к выдаче", "To prepare for collection"),
         Queue::Call => l.t("Позвонить", "To call"),
-        Queue::EndStorage => l.t("Хранение истекло", "Storage is over"),
+        Queue::EndStorage => l.t("Хранение истекло", "Storage has expired"),
         Queue::Dispute => l.t("Спорные платежи", "Disputed payments"),
         Queue::Return => l.t("Вернуть оригиналы", "Originals to return"),
         Queue::Unspecified => "",

@@ -66,7 +66,7 @@ impl CaseTable<'_> {
                 div.owed {
                     @if !case.object.is_empty() { small { (case.object) } " " }
                     @if !owed.documents_due.is_empty() { small.tag.soon title=(missing) { (l.t("донести до ", "to bring by ")) (time::day(&owed.documents_due)) } " " }
-                    @if owed.unpaid_kopecks > 0 { small { (l.t("не оплачено ", "unpaid: ")) (labels::roubles(owed.unpaid_kopecks)) } " " }
+                    @if owed.unpaid_kopecks > 0 { small { (l.t("не оплачено ", "unpaid: ")) (labels::roubles(l, owed.unpaid_kopecks)) } " " }
                     @if owed.copies_left > 0 { small { (l.t("не выдано экземпляров: ", "copies to collect: ")) (owed.copies_left) } " " }
                     @if !owed.documents_due.is_empty() { small.missing title=(missing) { (missing) } }
                 }

@@ -35,7 +35,7 @@ pub async fn reminder(signed: &SignedIn, office: &str) -> Html {
     let items: [(&str, usize); 3] = [
         (l.t("Вам написали", "Comments for you"), unread.comments.len()),
         (
-            l.t("Пора передать в ведомство", "Due to be passed on"),
+            l.t("Пора передать в ведомство", "Due to be sent"),
             counts.officers.iter().map(|load| load.transfer as usize).sum(),
         ),
         (
@@ -58,7 +58,7 @@ pub async fn show(signed: SignedIn) -> PageResult<Html> {
     let urgent = |urgency: WorkUrgency| v1::WorkFilter { urgency: urgency.into(), ..all.clone() };
     let counted = Counts::load(&signed).await?;
     let mut sections = vec![
-        ("transfer", l.t("Пора передать в ведомство", "Due to be passed on"), urgent(WorkUrgency::Transfer)),
+        ("transfer", l.t("Пора передать в ведомство", "Due to be sent"), urgent(WorkUrgency::Transfer)),
         ("due", l.t("Срок сегодня или прошёл", "Due today or overdue"), urgent(WorkUrgency::Due)),
     ];
     for (queue, id) in queues::LISTED.into_iter().filter(|(queue, _)| counted.may_list(*queue)) {

@@ -89,7 +89,7 @@ impl ChartBuilder<'_> {
         let what = if series.len() == 1 { &series[0] } else { &self.view.report.title };
         let norm = self.columns().all(is_wait).then(|| Norm {
             number: norm.into(),
-            label: format!("{} {norm} {}", l.t("Норма", "Norm"), l.t("мин", "min")),
+            label: format!("{} {norm} {}", l.t("Норма", "Target"), l.t("мин", "min")),
         });
         Chart { title: format!("{what} · {}", by.join(", ")), series, points, norm, remark: String::new() }
     }
