@@ -49,6 +49,7 @@ forms! {
     ComplaintReceipt "complaint-receipt" "Расписка о приёме жалобы" "Acknowledgement of a complaint";
     ComplaintAnswer "complaint-answer" "Ответ на жалобу" "Answer to a complaint";
     Papers "papers" "Акт передачи документов" "Act of a move of papers";
+    Withdrawal "withdrawal" "Заявление об отзыве" "Request to withdraw an application";
 }
 
 impl Form {
@@ -88,6 +89,7 @@ impl Form {
             | Self::Fee
             | Self::Refund
             | Self::Papers
+            | Self::Withdrawal
             | Self::Refusal => render_html(source, &examples::case(self)),
         }
     }

@@ -29,6 +29,7 @@ fn every_shipped_form_prints_its_example() {
         "Жалоба будет рассмотрена до",
         "Приносим извинения",
         "Акт передачи документов",
+        "Отзываю заявление",
     ];
     assert_eq!(Form::ALL.len(), words.len());
     for (form, words) in Form::ALL.iter().zip(words) {

@@ -154,7 +154,13 @@ fn a_correction_of_the_applicant_refills_the_answers_that_it_was_derived_from() 
         world
             .case(
                 &id,
-                &Command::CorrectApplicants { applicants, reason: String::new(), refilled, ids: Vec::new() },
+                &Command::CorrectApplicants {
+                    applicants,
+                    reason: String::new(),
+                    refilled,
+                    ids: Vec::new(),
+                    clears_contacts: false,
+                },
             )
             .unwrap();
         assert_eq!((stored(&world, &id), world.bodies.len()), (r#"{"phone":"2"}"#, 1));

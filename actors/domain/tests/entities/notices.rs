@@ -657,6 +657,35 @@ fn a_clerk_calls_the_applicant_whom_no_invitation_has_reached() {
     assert_eq!(queues(&scene), []);
     scene.work("sms", VerdictKind::Reject { reason: "bad_number".into(), body: None }).unwrap();
     assert_eq!(queues(&scene), [Queue::Call]);
-    scene.give(&ledger::Command::CloseTask { task: Closable::Call, note: "Придёт".into() }.into()).unwrap();
+    scene
+        .give(&ledger::Command::CloseTask { task: Closable::Call, note: "Придёт".into(), seen: None }.into())
+        .unwrap();
     assert_eq!(queues(&scene), []);
+}
+
+#[test]
+fn a_clerk_calls_the_applicant_whose_corrected_telephone_takes_no_text_messages() {
+    use crate::entities::tasks::renamed;
+    use okno_domain::case::todo::Queue;
+    for (email, expected) in [("", &[Queue::Call][..]), (EMAIL, &[])] {
+        let mut scene = Scene::new();
+        scene.world.level = level::TASKS;
+        scene.give(&renamed("Пётр", PHONE)).unwrap();
+        scene.choose(email, PHONE);
+        scene.step(Step::Accept);
+        scene.give(&renamed("Пётр", "8 384 200-00-02")).unwrap();
+        scene.make_ready();
+        assert_eq!(scene.world.cases[&scene.case].state.queues(), expected);
+    }
+}
+
+#[test]
+fn a_correction_below_level_twelve_stores_no_other_address() {
+    use crate::entities::tasks::renamed;
+    let mut scene = Scene::new();
+    scene.world.level = level::TASKS - 1;
+    scene.give(&renamed("Пётр", PHONE)).unwrap();
+    scene.choose("", PHONE);
+    scene.give(&renamed("Пётр", "8 900 000-00-02")).unwrap();
+    assert_eq!(scene.world.cases[&scene.case].state.choice().unwrap().to.phone, mobile(PHONE).unwrap());
 }

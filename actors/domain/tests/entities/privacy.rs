@@ -210,6 +210,7 @@ fn a_block_lasts_until_every_request_that_began_it_is_closed() {
         reason: "спор".into(),
         refilled: None,
         ids: Vec::new(),
+        clears_contacts: false,
     };
     world.case(&case, &correct).unwrap();
     put(security(&mut world), RecordClass::Draft, "", Some(Period::Days(0)), true);

@@ -339,7 +339,7 @@ fn command(
                 _ => Command::Attended { window, term: number(args, "term", leader) },
             }));
         }
-        "number" | "recall" | "begin" | "finish" | "put-off" | "redirect" | "bind" | "return" => {}
+        "number" | "recall" | "begin" | "finish" | "put-off" | "redirect" | "bind" | "return" | "vacate" => {}
         _ => return Ok(None),
     }
     let window = args.next()?.to_owned();
@@ -352,6 +352,7 @@ fn command(
         "put-off" => Command::PutOff { ticket, window, minutes: args.take("minutes").parse()? },
         "redirect" => Command::Redirect { ticket, window, to: destination(args) },
         "bind" => Command::Bind { ticket, window: if window == "-" { String::new() } else { window } },
+        "vacate" => Command::Vacate { ticket, window },
         _ => Command::ReturnToQueue { ticket, window },
     }))
 }

@@ -175,6 +175,7 @@ fn an_application_is_corrected_and_refused_and_two_corrections_make_a_task() {
             reason: "опечатка".into(),
             refilled: None,
             ids: Vec::new(),
+            clears_contacts: false,
         }
     };
     for (moved, corrected) in [(false, false), (true, false), (true, true)] {

@@ -207,6 +207,7 @@ impl Runner {
                 reason: args.take("reason").into(),
                 applicants: applicants(args)?.into_iter().map(Arc::new).collect(),
                 ids: Vec::new(),
+                clears_contacts: false,
             },
             "remove" => case::Command::RemoveDocument { document: args.next()?.parse()? },
             _ => case::Command::Advance { step: step(args)? },

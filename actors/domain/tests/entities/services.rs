@@ -108,6 +108,7 @@ pub fn correct(applicants: impl IntoIterator<Item = Applicant>) -> Command {
         reason: String::new(),
         refilled: None,
         ids: Vec::new(),
+        clears_contacts: false,
     }
 }
 

@@ -140,8 +140,13 @@ fn answers_and_parties_are_corrected_with_a_reason_until_the_papers_leave() {
         let mut new = answers(world, json);
         new.notes.reason = reason.into();
         let applicants = (0..json.len() % 3 + 2).map(|n| numbered(n).into()).collect();
-        let parties =
-            Command::CorrectApplicants { applicants, reason: reason.into(), refilled: None, ids: Vec::new() };
+        let parties = Command::CorrectApplicants {
+            applicants,
+            reason: reason.into(),
+            refilled: None,
+            ids: Vec::new(),
+            clears_contacts: false,
+        };
         [put(new), parties].map(|command| world.case(ID, &command).is_ok())
     };
     assert_eq!(correct(&mut world, r#"{"area":"5"}"#, ""), [false, false]);
@@ -176,6 +181,7 @@ fn an_exemption_stays_with_the_role_that_pays() {
                     reason: String::new(),
                     refilled: None,
                     ids: ids.into(),
+                    clears_contacts: false,
                 },
             )
             .unwrap();
@@ -191,8 +197,16 @@ fn a_new_payer_of_a_paid_case_is_reported() {
     let paid = submission(&world, "{}", &[], Some(200_000));
     submit(&mut world, &paid).unwrap();
     let (applicants, reason) = (vec![numbered(7).into()], String::new());
-    let reply =
-        world.case(ID, &Command::CorrectApplicants { applicants, reason, refilled: None, ids: vec![0] });
+    let reply = world.case(
+        ID,
+        &Command::CorrectApplicants {
+            applicants,
+            reason,
+            refilled: None,
+            ids: vec![0],
+            clears_contacts: false,
+        },
+    );
     assert!(reply.unwrap().into_warnings().contains(&"PAYER_CHANGED".to_owned()));
 }
 

@@ -34,7 +34,11 @@ pub fn renamed(first_name: &str, phone: &str) -> Command {
     (one.name.first_name, one.contact.phone) = (first_name.into(), phone.into());
     let applicants = vec![Applicant::Person(one).into()];
     Command::CorrectApplicants {
-        applicants, reason: "опечатка".into(), refilled: None, ids: Vec::new()
+        applicants,
+        reason: "опечатка".into(),
+        refilled: None,
+        ids: Vec::new(),
+        clears_contacts: false,
     }
 }
 
@@ -163,7 +167,8 @@ fn a_step_that_skips_a_task_warns_and_a_closed_task_returns_with_its_cause() {
         Step::SendToAuthority { register_number: String::new() },
         Step::ReturnForCorrection { reason: "Нет подписи".into() },
     );
-    let close = |task| Command::from(ledger::Command::CloseTask { task, note: "сделано".into() });
+    let close =
+        |task| Command::from(ledger::Command::CloseTask { task, note: "сделано".into(), seen: None });
     desk.give(renamed("Павел", ""));
     assert_eq!(desk.step(send.clone()), ["TASK_SKIPPED sign-again"]);
     desk.step(back.clone());
@@ -178,4 +183,70 @@ fn a_step_that_skips_a_task_warns_and_a_closed_task_returns_with_its_cause() {
     desk.step(back);
     desk.give(renamed("Прохор", ""));
     assert_eq!(desk.step(send), ["TASK_SKIPPED correct", "TASK_SKIPPED sign-again"]);
+}
+
+#[test]
+fn a_wrong_scan_of_a_signed_print_leaves_the_set_until_that_is_sent() {
+    let mut desk = Desk::new();
+    desk.step(Step::Accept);
+    desk.give(renamed("Павел", ""));
+    desk.print(11);
+    let attach = |n| Command::AttachSigned { print: 2, scan: Box::new(file(n, Media::Pdf)) };
+    let discard = Command::from(ledger::Command::DiscardSigned {
+        print: 2,
+        reason: "чужое заявление".into(),
+    });
+    desk.give(attach(2));
+    assert_eq!((desk.must_sign(), desk.sent()), (false, vec![(1, vec![2])]));
+    desk.give(discard.clone());
+    assert_eq!((desk.must_sign(), desk.sent()), (true, vec![(1, vec![1])]));
+    desk.give(attach(3));
+    assert_eq!((desk.must_sign(), desk.sent()), (false, vec![(1, vec![3])]));
+    desk.step(Step::SendToAuthority { register_number: String::new() });
+    assert_eq!(desk.world.case(&desk.id.clone(), &discard).unwrap_err().reason, "SCAN_FIXED");
+}
+
+#[test]
+fn the_applicant_reads_no_reason_that_was_written_for_the_centre_alone() {
+    for (returned_at, shown) in [(level::TASKS - 1, None), (level::TASKS, Some("Нет подписи"))] {
+        let mut desk = Desk::new();
+        desk.world.level = returned_at;
+        desk.step(Step::Accept);
+        desk.step(Step::SendToAuthority { register_number: String::new() });
+        desk.step(Step::ReturnForCorrection { reason: "Нет подписи".into() });
+        desk.world.level = level::TASKS;
+        desk.add_application();
+        let tasks = desk.case().todo(desk.world.dated());
+        let reasons = tasks
+            .iter()
+            .filter_map(|task| if let Task::Enquire { reason } = task { Some(*reason) } else { None });
+        assert_eq!(Vec::from_iter(reasons), [shown]);
+    }
+}
+
+#[test]
+fn a_fixed_scan_is_discarded_only_if_a_clerk_has_its_paper() {
+    let mut desk = Desk::new();
+    desk.id = desk.world.by(("portal", "portal-1"), |world| {
+        world.open(&Opening::new("tikhaya", "paper", [person()]).into()).0
+    });
+    desk.add_application();
+    let change = |document, act| {
+        let change =
+            Change { document, revision: None, case_bytes_max: u64::MAX, act, check: Check::Unchecked };
+        Command::Scan(Box::new(change))
+    };
+    let discard = || Action::Discard { reason: "чужой скан".into() };
+    let id = desk.id.clone();
+    desk.world.by(("portal", "portal-1"), |world| {
+        let (reference, note, handling) = Default::default();
+        let (kind, form) = ("passport".into(), DocumentForm::Copy);
+        world.case(&id, &Command::AddDocument { kind, form, sheets: 1, reference, note, handling }).unwrap();
+    });
+    desk.give(change(1, Action::Add(vec![file(1, Media::Pdf)])));
+    desk.give(change(2, Action::Add(vec![file(2, Media::Pdf)])));
+    desk.step(Step::Accept);
+    assert_eq!(desk.world.case(&id, &change(2, discard())).unwrap_err().reason, "SCAN_FIXED");
+    desk.give(change(1, discard()));
+    assert_eq!([1, 2].map(|document| desk.case().scan(document).is_some()), [false, true]);
 }

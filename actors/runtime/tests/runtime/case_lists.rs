@@ -117,7 +117,13 @@ async fn cases_are_found_by_name_telephone_and_officer() {
         &world,
         &anna(),
         &pyotr,
-        Command::CorrectApplicants { applicants, reason: String::new(), refilled: None, ids: Vec::new() },
+        Command::CorrectApplicants {
+            applicants,
+            reason: String::new(),
+            refilled: None,
+            ids: Vec::new(),
+            clears_contacts: false,
+        },
     )
     .await;
     let next = world.runtime.query.list_cases(&by_name("обр"), first.next.as_ref(), 1).expect("readable");

@@ -37,7 +37,7 @@ pub fn records() -> Vec<Record> {
         });
     let decided = Decided { step: 3, documents: vec![2, 4] };
     let former = FormerBasis { basis: [4; 16], last_print: 2, last_document: 1 };
-    let closed = [Closable::Correct, Closable::Ask, Closable::SignAgain, Closable::Call]
+    let closed = [Closable::Correct, Closable::Ask, Closable::SignAgain, Closable::Call, Closable::Inform]
         .map(|task| Closed { task, occasion: 3 });
     let queued = Queued { office: "tikhaya".into(), queues: Queue::ALL.into() };
     let entries = [
@@ -50,6 +50,9 @@ pub fn records() -> Vec<Record> {
         Entry::Outdated(former),
         Entry::Queued(queued.clone()),
         Entry::ScanDiscarded { document: 2, reason: "Чужой паспорт".into() },
+        Entry::SignedDiscarded { print: 2, reason: "Чужое заявление".into() },
+        Entry::AddressLost(2),
+        Entry::ReturnShown(4),
         Entry::TaskClosed { closed: closed[3], note: "Придёт завтра".into() },
         Entry::Moved(Move {
             items: vec![Item::Document(3)],
@@ -75,6 +78,8 @@ pub fn records() -> Vec<Record> {
         former_bases: vec![former],
         closed: closed.to_vec(),
         queued,
+        lost_addresses: vec![2],
+        shown_return: 4,
         money: okno_domain::case::ledger::money::Money {
             is_taken_from_other_payer: true,
             ..Default::default()

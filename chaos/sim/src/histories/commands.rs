@@ -41,7 +41,7 @@ kinds! {
     work: case::work::Command { Assign Comment MarkRead };
     authority: case::authority::AuthorityAction { Receive Return Result Refusal Resume WithFile Suspend Issue };
     ledger: case::ledger::Command { Pay CancelRefund Give Take Move Recall ReturnResult Step Judge Yield SettleDispute NameResult ConfirmDelivery WaiveRequest
-        CloseTask Arrive LeaveBehind };
+        CloseTask Arrive LeaveBehind DiscardSigned };
     automation: case::automation::Command { Accept Finish Stop };
     complex: case::complex::Command { Join StopWaiting };
     review: case::inbox::ReviewResult { PapersAsked Refused };

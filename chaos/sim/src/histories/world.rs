@@ -62,8 +62,8 @@ pub struct Tracked {
     pub refunds: BTreeMap<u32, u64>,
     /// True if the portal's last submission was made below feature level 11, which keeps no digest of it.
     pub is_order_old: bool,
-    /// True once a clerk has said at a hand-out that the other originals are still with the authority.
-    pub awaits_rest: bool,
+    /// The step number of the last hand-out, if its clerk has said that the other originals are still with the authority.
+    pub awaits_rest: Option<u32>,
     /// The portal's last submission that succeeded.
     pub order: Option<Submission>,
     /// The parties whose names were last checked.

@@ -104,7 +104,7 @@ async fn list(signed: SignedIn, Query(query): Query<Fields>) -> PageResult<Html>
         }
         @if sets.is_empty() && to_issue.is_empty() && found.next_page_token.is_empty() {
             @if query.number.is_empty() { (empty_message(l.t("Комплектов в работе нет", "There are no sets to work on"))) }
-            @else { (empty_message(l.t("Комплекта с таким номером у вас нет: проверьте номер", "You have no set with this number: check the number"))) }
+            @else { (empty_message(l.t("Комплекта с таким номером в работе нет. Проверьте номер. Дела, документы которых нужно вернуть, перечислены на странице без поиска", "No set with this number awaits your work. Check the number. Papers to send back are listed when the search is empty"))) }
         }
         @if !recalled.is_empty() {
             section #recalled {

@@ -68,7 +68,13 @@ fn get(transfer: &str) -> proto::GetTransferRequest {
 
 fn hand_over(transfer: &str) -> proto::HandOverTransferRequest {
     let (given_by, taken_by) = ("Липова В. П.".into(), "Курьеров К. К.".into());
-    proto::HandOverTransferRequest { meta: None, transfer_id: transfer.into(), given_by, taken_by }
+    proto::HandOverTransferRequest {
+        meta: None,
+        transfer_id: transfer.into(),
+        given_by,
+        taken_by,
+        check_tasks: false,
+    }
 }
 
 /// Prints a register and returns the stored sheet.

@@ -36,7 +36,8 @@ fn the_journeys_of_papers_and_money_hold() {
 
 #[test]
 fn each_oracle_catches_its_planted_faults() {
-    life(&["replay", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/life/planted.txt")]);
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/life");
+    life(&["replay", &format!("{folder}/planted.txt"), &format!("{folder}/planted-duties.txt")]);
 }
 
 #[test]

@@ -86,6 +86,7 @@ async fn a_result_is_issued_only_where_its_paper_is() {
         transfer_id: transfer_id.clone(),
         given_by,
         taken_by,
+        check_tasks: false,
     })
     .await
     .unwrap();

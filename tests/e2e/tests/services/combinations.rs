@@ -148,7 +148,13 @@ async fn the_trail_of_an_erased_case_has_its_handover(cluster: &Cluster) {
     officer.call(v1::PrintTransferRequest { meta: None, transfer_id: register() }).await.unwrap();
     let (given_by, taken_by) = ("Липова".into(), "Курьеров".into());
     officer
-        .call(v1::HandOverTransferRequest { meta: None, transfer_id: register(), given_by, taken_by })
+        .call(v1::HandOverTransferRequest {
+            meta: None,
+            transfer_id: register(),
+            given_by,
+            taken_by,
+            check_tasks: false,
+        })
         .await
         .unwrap();
     oknoctl(cluster, "--yes privacy erase --reason 1/2026", &[&id]).unwrap();

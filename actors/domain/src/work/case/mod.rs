@@ -230,7 +230,7 @@ impl Case {
                     .collect();
                 Ok(self.with_upgrade(decide::done(events, Reply::None), context))
             }
-            Command::CorrectApplicants { applicants, reason, refilled, ids } => self
+            Command::CorrectApplicants { applicants, reason, refilled, ids, .. } => self
                 .correct(applicants, ids, reason, context)
                 .and_then(|decision| self.with_refilled(decision, refilled.as_deref(), context)),
             Command::Recount => self.recount(context),
@@ -424,6 +424,9 @@ impl Entity for Case {
             Event::Ledger(entry) if let ledger::Entry::Indexed { applicants } = **entry => {
                 [listing::parts(applicants), vec![part_name("ledger", 1)]].concat()
             }
+            Event::Ledger(entry) if let ledger::Entry::SignedDiscarded { print, .. } = **entry => {
+                vec![part_name("print", print), part_name("ledger", 1)]
+            }
             Event::Ledger(_) => vec![part_name("ledger", 1)],
             Event::Noticed(noticed) => noticed.touched(),
             Event::Amended(amended) => amended.touched(),
@@ -483,6 +486,9 @@ impl Entity for Case {
                         | ledger::Entry::TaskClosed { .. }
                         | ledger::Entry::ScanDiscarded { .. }
                         | ledger::Entry::Queued(_)
+                        | ledger::Entry::SignedDiscarded { .. }
+                        | ledger::Entry::AddressLost(_)
+                        | ledger::Entry::ReturnShown(_)
                 ) =>
             {
                 level::TASKS

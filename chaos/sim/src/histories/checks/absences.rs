@@ -4,7 +4,7 @@
 use super::Invariant::Unchecked;
 use crate::histories::world::World;
 use okno_domain::{
-    case::{Case, Command},
+    case::{Case, Command, work::Cause},
     catalogue::{Dated, Records},
     entity::Principal,
 };
@@ -15,14 +15,18 @@ fn facts(case: &Case, catalogue: Dated<'_>) -> String {
     format!("{:?}", (&case.head().life, due, case.balance(catalogue), Vec::from_iter(case.papers())))
 }
 
-/// Counts each kind of place where a case tells its staff that something is unsure. A sum would let a warning of the usual outcome
-/// hide the comment of an automatic step that has stopped.
-fn doubts(case: &Case) -> [usize; 3] {
+/// Counts the places where a case tells its staff that something is unsure.
+fn doubts(case: &Case) -> usize {
     let warnings =
         case.all_steps().map(|record| record.warnings.len()).sum::<usize>() + case.head().warnings.len();
     let is_provisional =
         case.head().due.as_ref().is_some_and(|due| due.deadlines.ready.provisional.is_some());
-    [warnings, case.comments().len(), usize::from(is_provisional)]
+    warnings + case.comments().len() + usize::from(is_provisional)
+}
+
+/// Counts the comments that say that an automatic step has stopped. A warning of the step, had it been taken, must not outweigh one.
+fn stops(case: &Case) -> usize {
+    case.comments().filter(|comment| matches!(comment.cause, Some(Cause::Stopped { .. }))).count()
 }
 
 impl World {
@@ -40,8 +44,8 @@ impl World {
                 continue;
             };
             let is_usual = usual.as_ref().is_ok_and(|usual| facts(usual, dated) == facts(&after, dated));
-            let usual_doubts = doubts(usual.as_ref().unwrap_or(&case));
-            let says_so = doubts(&after).into_iter().zip(usual_doubts).any(|(now, usually)| now > usually);
+            let usually = usual.as_ref().unwrap_or(&case);
+            let says_so = doubts(&after) > doubts(usually) || stops(&after) > stops(usually);
             let outcomes = (usual.as_ref().map(|usual| facts(usual, dated)), facts(&after, dated));
             self.expect(is_usual || says_so, Unchecked, clause, &(command, outcomes));
         }

@@ -121,7 +121,8 @@ impl World {
     fn check_originals(&mut self, before: &Case, case: &Case) {
         let steps = Vec::from_iter(case.all_steps().filter(|one| one.number > before.head().steps_last));
         let moves = &case.ledger().moves[before.ledger().moves.len()..];
-        let awaits_rest = self.cases.iter().any(|one| one.id == case.id() && one.awaits_rest);
+        let awaited_at = self.cases.iter().find(|one| one.id == case.id()).and_then(|one| one.awaits_rest);
+        let awaits_rest = steps.iter().any(|one| Some(one.number) == awaited_at);
         let is_original = |one: &&Document| {
             (&*one.kind, &*one.added_by.kind, one.form) == ("passport", "operator", DocumentForm::Original)
                 && one.handling != DocumentHandling::Shown

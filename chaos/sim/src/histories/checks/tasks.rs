@@ -25,9 +25,10 @@ fn act(case: &Case, task: &Task<'_>) -> Option<Command> {
             Some(Command::AddDocument { kind, form, sheets: 1, reference, note, handling })
         }
         _ if let Some(task) = task.closable() => {
-            Some(ledger::Command::CloseTask { task, note: text() }.into())
+            Some(ledger::Command::CloseTask { task, note: text(), seen: None }.into())
         }
         Task::SendOn(items) => moving(items, Holder::Authority),
+        Task::Duplicate => moving(&[ledger::custody::Item::Result], Holder::Centre),
         Task::Return(items) => moving(items, Holder::Recipient),
         Task::Resume => step(Step::Resume { note: text() }),
         Task::Send => step(Step::SendToAuthority { register_number: text() }),

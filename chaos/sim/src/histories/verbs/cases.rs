@@ -287,7 +287,8 @@ fn change_parties(
         let replaces = case.answers().filter(|_| !w.offline)?.body.sha256;
         Some(Box::new(Refilled { replaces, answers: answers(w, &case.head().service, false)? }))
     });
-    w.give(Command::CorrectApplicants { applicants, reason, refilled, ids })?;
+    let clears_contacts = w.cluster.level() >= okno_domain::level::TASKS && w.varies();
+    w.give(Command::CorrectApplicants { applicants, reason, refilled, ids, clears_contacts })?;
     w.tracked().listeners.retain(|one| people.contains(one));
     w.tracked().people.extend(people);
     Some(())
@@ -396,7 +397,7 @@ fn download(w: &mut World) -> Option<()> {
     Some(())
 }
 
-fn print(w: &mut World) -> Option<()> {
+pub(super) fn print(w: &mut World) -> Option<()> {
     if let Some(print) = w.case()?.prints().find(|print| print.signed.is_empty()) {
         return w.give(Command::AttachSigned { print: print.number, scan: Box::new(w.file(Media::Pdf)) });
     }

@@ -325,7 +325,7 @@ fn take_step(w: &mut World) -> Option<()> {
         );
     }
     let rest_awaited = w.cluster.level() >= okno_domain::level::TASKS && w.varies();
-    w.tracked().awaits_rest |= rest_awaited;
+    w.tracked().awaits_rest = rest_awaited.then_some(case.head().steps_last + 1);
     let ticks =
         Ticks { returned: w.maybe(|_| vec![1]), rest_kept: !rest_awaited && w.varies(), rest_awaited };
     w.give(

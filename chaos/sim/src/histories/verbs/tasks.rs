@@ -1,4 +1,4 @@
-//! Closing a task, and the scans of folders that no register awaits or that have stayed behind.
+//! Closing a task, discarding a signed sheet, and the scans of folders that no register awaits or that have stayed behind.
 
 use crate::histories::world::World;
 use okno_domain::{
@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 super::verbs! {
     offline { }
-    online { close_task Papers 8, scan_unlisted Papers 6, leave_behind Transfer 10, }
+    online { close_task Papers 8, scan_unlisted Papers 6, leave_behind Transfer 10, discard_signed Papers 6, }
 }
 
 fn current(w: &World) -> Option<Arc<Case>> {
@@ -48,7 +48,8 @@ fn close_task(w: &mut World) -> Option<()> {
         cause_task(w)?;
     }
     let (task, note) = (closable(w)?, w.text());
-    w.give(Command::CloseTask { task, note }.into())
+    let seen = w.maybe(|w| Some(current(w)?.closing(task).occasion));
+    w.give(Command::CloseTask { task, note, seen }.into())
 }
 
 fn scan_unlisted(w: &mut World) -> Option<()> {
@@ -61,4 +62,15 @@ fn scan_unlisted(w: &mut World) -> Option<()> {
 fn leave_behind(w: &mut World) -> Option<()> {
     let transfer = current(w)?.placement()?.transfer.clone();
     w.give(Command::LeaveBehind { transfer }.into())
+}
+
+fn discard_signed(w: &mut World) -> Option<()> {
+    let scanned = |w: &World| current(w)?.prints().find(|one| !one.signed.is_empty()).map(|one| one.number);
+    for _ in 0..2 {
+        if scanned(w).is_none() {
+            super::cases::print(w)?;
+        }
+    }
+    let (print, reason) = (scanned(w)?, w.text());
+    w.give(Command::DiscardSigned { print, reason }.into())
 }

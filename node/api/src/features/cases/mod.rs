@@ -94,7 +94,11 @@ impl Call {
                     None
                 }
             };
-        Ok((Command::CorrectApplicants { applicants, reason: message.reason, refilled, ids }, warnings))
+        let clears_contacts = message.complete && level::allows(self.platform.level(), level::TASKS);
+        Ok((
+            Command::CorrectApplicants { applicants, reason: message.reason, refilled, ids, clears_contacts },
+            warnings,
+        ))
     }
 
     /// Refuses a filter that names an unknown office or officer. Call it only after the list came back empty,

@@ -25,6 +25,9 @@ use okno_proto::v1::{self, PaperHolder};
 use okno_runtime::CaseFilter;
 
 const PAGE: (u32, u32) = (50, 50);
+/// The names of a decision's paper that the case does not list as a document.
+pub(super) const RESULT: &str = "Результат услуги";
+pub(super) const REFUSAL: &str = "Уведомление об отказе";
 /// The holders that a clerk may name.
 const HOLDERS: [(PaperHolder, Holder); 5] = [
     (PaperHolder::Centre, Holder::Centre),
@@ -37,10 +40,8 @@ const HOLDERS: [(PaperHolder, Holder); 5] = [
 pub(crate) fn name(case: &Case, item: Item, catalogue: Dated<'_>) -> String {
     match case.document_of(item) {
         Some(document) => case.document_name(document, catalogue),
-        None if case.complex_status() == okno_domain::case::complex::Status::Refused => {
-            "Уведомление об отказе".to_owned()
-        }
-        None => "Результат услуги".to_owned(),
+        None if case.complex_status() == okno_domain::case::complex::Status::Refused => REFUSAL.to_owned(),
+        None => RESULT.to_owned(),
     }
 }
 
@@ -130,6 +131,9 @@ pub(crate) fn describe(entry: &Entry, language: Language) -> EventText {
                     ("Сведения о заявителе узнать не удалось", "a party's details cannot be learnt")
                 }
                 Closable::SignAgain => ("Новая подпись не нужна", "no new signature is needed"),
+                Closable::Inform => {
+                    ("Исправление после передачи учтено", "the late correction is dealt with")
+                }
                 Closable::Call => ("Заявителю позвонили", "the applicant was called"),
             },
             note.clone(),
@@ -139,6 +143,29 @@ pub(crate) fn describe(entry: &Entry, language: Language) -> EventText {
             ("Удалён скан документа", "the scan of a document was discarded"),
             format!("№ {document}. {reason}"),
         ),
+        Entry::SignedDiscarded { print, reason } => (
+            "signed_discarded",
+            ("Удалены сканы подписанного бланка", "the scans of a signed form were discarded"),
+            format!("№ {print}. {reason}"),
+        ),
+        Entry::AddressLost(_) => {
+            return event_text(
+                "address_lost",
+                language,
+                "На исправленный телефон или адрес уведомления не придут".into(),
+                "notices cannot reach the corrected telephone or address".into(),
+                [],
+            );
+        }
+        Entry::ReturnShown(_) => {
+            return event_text(
+                "return_shown",
+                language,
+                "Причину возврата видит заявитель".into(),
+                "the applicant sees the reason for the return".into(),
+                [],
+            );
+        }
         Entry::Claims(_) => {
             return event_text(
                 "payments_claimed",

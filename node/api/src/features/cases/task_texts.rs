@@ -31,8 +31,26 @@ fn kinds(russian: &str, english: &str, kinds: &[&DocumentKind]) -> Text {
     text(format!("{russian} {}", names(false)), format!("{english} {}", names(true)))
 }
 
-fn names(case: &Case, items: &[Item], catalogue: Dated<'_>) -> String {
-    Vec::from_iter(items.iter().map(|item| papers::name(case, *item, catalogue))).join("; ")
+/// Returns a paper's name. A result has none in the catalogue, so it is named after its service.
+fn name(case: &Case, item: Item, catalogue: Dated<'_>) -> Text {
+    let (service, russian) = (case.service(catalogue), papers::name(case, item, catalogue));
+    let listed = case.document_of(item).and_then(|document| service?.document(&document.kind));
+    match (listed, service) {
+        (Some(kind), _) => text(russian, kind.name.of(true)),
+        (None, Some(service)) if russian == papers::RESULT => text(
+            format!("{russian} «{}»", service.name.ru),
+            format!("the result of “{}”", service.name.of(true)),
+        ),
+        _ if russian == papers::REFUSAL => text(russian, "the notice of refusal"),
+        _ => text(&russian, &russian),
+    }
+}
+
+/// Returns a sentence that ends with the names of papers.
+fn naming((russian, english): (&str, &str), case: &Case, items: &[Item], catalogue: Dated<'_>) -> Text {
+    let names = items.iter().map(|item| name(case, *item, catalogue));
+    let (ru, en): (Vec<_>, Vec<_>) = names.map(|name| (name.ru, name.en)).unzip();
+    text(format!("{russian} {}", ru.join("; ")), format!("{english} {}", en.join("; ")))
 }
 
 fn office_name<'a>(code: &'a str, catalogue: Dated<'a>) -> &'a str {
@@ -41,7 +59,7 @@ fn office_name<'a>(code: &'a str, catalogue: Dated<'a>) -> &'a str {
 
 /// Says to staff what must be done.
 pub(super) fn sentence(case: &Case, task: &Task<'_>, catalogue: Dated<'_>) -> Text {
-    let papers = |russian, english, items: &[Item]| about(russian, english, &names(case, items, catalogue));
+    let papers = |russian, english, items: &[Item]| naming((russian, english), case, items, catalogue);
     match task {
         Task::Dispute => text(
             "Платёж записан и в другом деле, поэтому не зачтён. Разберите его на вкладке «Пошлина»",
@@ -73,6 +91,24 @@ pub(super) fn sentence(case: &Case, task: &Task<'_>, catalogue: Dated<'_>) -> Te
         Task::SignAgain => text(
             "Сведения исправлены после подписи. Напечатайте заявление заново и дайте его подписать",
             "The data was corrected after the signature. Print the application again, and have it signed",
+        ),
+        Task::Inform if case.has_result() => text(
+            "Сведения исправлены после подписи, а решение принято по прежнему заявлению. Сверьте результат с исправленными сведениями",
+            "The data was corrected after the signature, and the decision rests on the earlier application. Check the result against the corrected data",
+        ),
+        Task::Inform => text(
+            "Сведения исправлены, а в ведомство ушло прежнее заявление. Сообщите ведомству об исправлении",
+            "The data was corrected, and the authority has the earlier application. Tell it about the correction",
+        ),
+        Task::Duplicate => papers(
+            "Получите дубликат взамен утраченного:",
+            "Get a duplicate of what is lost:",
+            &[Item::Result],
+        ),
+        Task::Settle(request) => about(
+            "После запроса к заявителю поступил документ. Если его достаточно, внесите ответ на запрос:",
+            "A document has come since the applicant was asked. If it is enough, record the answer to:",
+            &request.subject,
         ),
         Task::Request(owed) => {
             let (russian, english) = match owed.obstacle {
@@ -118,7 +154,7 @@ pub(super) fn sentence(case: &Case, task: &Task<'_>, catalogue: Dated<'_>) -> Te
         Task::Prepare => papers("Подготовьте к выдаче:", "Prepare for collection:", &[Item::Result]),
         Task::Call => text(
             "Уведомление о готовности не дошло. Позвоните заявителю",
-            "The notice that the result is ready did not arrive. Call the applicant",
+            "No notice that the result is ready has reached the applicant. Call them",
         ),
         Task::EndStorage { to_authority: true } => text(
             "Срок хранения результата истёк. Верните его в ведомство по реестру",
@@ -212,7 +248,7 @@ pub(super) fn advice(case: &Case, task: &Task<'_>, catalogue: Dated<'_>) -> Opti
                 kinds(&format!("Принесите в офис{until}:"), &format!("Bring to the office{by}:"), missing);
             text(ru + ".", en + ".")
         }
-        Task::Provide { what: "", .. } => text(
+        Task::Provide { what: "", .. } | Task::Enquire { reason: None } => text(
             "Пожалуйста, позвоните или зайдите в офис: мы подскажем, что нужно сделать.",
             "Call or visit the office: they will tell you what to do.",
         ),
@@ -223,7 +259,7 @@ pub(super) fn advice(case: &Case, task: &Task<'_>, catalogue: Dated<'_>) -> Opti
             "В дело поступил новый документ. Если вы принесли ещё не всё, о чём вас просили, принесите остальное. Что именно нужно, подскажут в офисе или по телефону.",
             "A new document has been added. If you have not brought everything that was asked for, bring the rest. The office can tell you what is needed.",
         ),
-        Task::Enquire { reason } => text(
+        Task::Enquire { reason: Some(reason) } => text(
             format!(
                 "Ведомство написало: «{reason}». Пожалуйста, позвоните или зайдите в офис: мы подскажем, нужно ли что-то от вас."
             ),
@@ -244,10 +280,11 @@ pub(super) fn advice(case: &Case, task: &Task<'_>, catalogue: Dated<'_>) -> Opti
             "Приходите в офис. Возьмите расписку и паспорт. Если паспорта нет, возьмите документ, который его заменяет.",
             "Come to the office. Bring the receipt, and your passport or the document that replaces it.",
         ),
-        Task::Collect(items) => about(
-            "Заберите свои документы в офисе:",
-            "Collect your papers at the office:",
-            &names(case, items, catalogue),
+        Task::Collect(items) => naming(
+            ("Заберите свои документы в офисе:", "Collect your papers at the office:"),
+            case,
+            items,
+            catalogue,
         ),
         Task::Reclaim(kopecks) => about(
             "В офисе можно подать заявление о возврате",

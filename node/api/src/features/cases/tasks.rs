@@ -25,6 +25,9 @@ const fn kind(task: &Task<'_>) -> Kind {
         Task::Correct { .. } => Kind::Correct,
         Task::Ask { .. } => Kind::Ask,
         Task::SignAgain => Kind::SignAgain,
+        Task::Inform => Kind::Inform,
+        Task::Duplicate => Kind::Duplicate,
+        Task::Settle(_) => Kind::Settle,
         Task::Request(_) => Kind::Request,
         Task::Accept(_) => Kind::Accept,
         Task::SendOn(_) => Kind::SendOn,
@@ -75,6 +78,7 @@ fn step(case: &Case, task: &Task<'_>) -> Option<StepKind> {
     Some(match task {
         Task::Accept(step) => *step,
         Task::Resume => StepKind::Resume,
+        Task::Settle(_) => StepKind::InteragencyAnswered,
         Task::Send => StepKind::SendToAuthority,
         Task::Decide | Task::Consider => StepKind::ReceiveResult,
         Task::Prepare => StepKind::MakeReady,
@@ -93,6 +97,7 @@ fn step(case: &Case, task: &Task<'_>) -> Option<StepKind> {
 pub(crate) fn brief(case: &Case, task: &Task<'_>) -> v1::CaseTask {
     let papers: &[Item] = match task {
         Task::SendOn(items) | Task::Return(items) | Task::Collect(items) | Task::SendBack(items) => items,
+        Task::Duplicate => &[Item::Result],
         _ => &[],
     };
     v1::CaseTask {
@@ -119,6 +124,7 @@ pub(crate) fn brief(case: &Case, task: &Task<'_>) -> v1::CaseTask {
         },
         papers: papers.iter().map(|item| case.document_of(*item).map_or(0, |one| one.number)).collect(),
         closable: task.closable().is_some(),
+        occasion: task.closable().map_or(0, |closable| case.closing(closable).occasion),
         text: None,
         advice: None,
     }
@@ -147,6 +153,7 @@ pub(super) async fn close(
         Kind::Ask => Closable::Ask,
         Kind::SignAgain => Closable::SignAgain,
         Kind::Call => Closable::Call,
+        Kind::Inform => Closable::Inform,
         _ => {
             return Err(Failure::field(
                 "kind",
@@ -155,7 +162,7 @@ pub(super) async fn close(
             ));
         }
     };
-    let command = Command::CloseTask { task, note: typed::line(&message.note) };
+    let command = Command::CloseTask { task, note: typed::line(&message.note), seen: message.occasion };
     let (_, meta) = call.command_to::<Case>(case_ref(&message.case_id)?, command.into()).await?;
     Ok(v1::CloseCaseTaskResponse { meta })
 }

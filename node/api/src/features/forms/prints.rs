@@ -23,7 +23,7 @@ use crate::{
 
 use okno_domain::{
     case::{
-        Case, Command, Reply, State,
+        Case, Command, Reply, State, ledger,
         printable::Confirms,
         prints::{Print, Sheet},
     },
@@ -54,6 +54,7 @@ const fn confirmed_by(form: Form, note: &str) -> Option<Confirms<'_>> {
         Form::Receipt => Some(Confirms::Acceptance),
         Form::PaperCopy => Some(Confirms::Registration),
         Form::Issue => Some(Confirms::HandOut),
+        Form::Withdrawal => Some(Confirms::Acceptance),
         Form::Refusal => Some(Confirms::Refusal { note }),
         _ => None,
     }
@@ -322,8 +323,17 @@ pub(crate) async fn attach_signed(
     message: v1::AttachSignedSheetRequest,
 ) -> Result<v1::AttachSignedSheetResponse> {
     let (target, named) = (case_ref(&message.case_id)?, message.file.unwrap_or_default());
-    let scan = Box::new(call.resolve_file(&named.id, &named.name).await?);
-    let command = Command::AttachSigned { print: message.print, scan };
+    let command = match &message.discard_reason {
+        Some(_) if call.platform.office().is_some() => return Err(Failure::Refused(refuse(LINE_NEEDED))),
+        Some(reason) => {
+            ledger::Command::DiscardSigned { print: message.print, reason: okno_domain::typed::line(reason) }
+                .into()
+        }
+        None => {
+            let scan = Box::new(call.resolve_file(&named.id, &named.name).await?);
+            Command::AttachSigned { print: message.print, scan }
+        }
+    };
     let (print, meta) = call.print_command(target, command).await?;
     Ok(v1::AttachSignedSheetResponse { meta, print: Some(convert::print(&print)) })
 }

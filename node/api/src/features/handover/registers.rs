@@ -127,6 +127,16 @@ impl Call {
         self.courier_scope().map_or_else(|| self.scope(), Ok)
     }
 
+    /// Refuses a case that has a task which must be done before it leaves on a register with this purpose.
+    fn expect_no_task(&self, purpose: Purpose, case: &Case) -> Result<()> {
+        let tasks =
+            convert::tasks_before(purpose, case, self.dated(&self.query.world()), self.platform.level());
+        let Some(text) = tasks.into_iter().find_map(|task| task.text) else { return Ok(()) };
+        let number = case.head().public_number().map(|number| format!("{number}: ")).unwrap_or_default();
+        let (text_ru, text_en) = (format!("{number}{}", text.ru), format!("{number}{}", text.en));
+        Err(Failure::Refused(Refusal { text_ru, text_en, ..refuse(CASE_NOT_READY) }))
+    }
+
     /// Finds a case in the caller's offices by its id, or by its typed or scanned number.
     async fn case_typed(&self, text: &str) -> Result<Case> {
         required("case", text)?;
@@ -173,15 +183,7 @@ pub async fn add(call: NodeWrite, message: v1::AddToTransferRequest) -> Result<v
     // A retry finds the case listed, and gets the register's first reply.
     if message.check_tasks && case.placement().is_none_or(|own| !own.stands.holds()) {
         let purpose = call.find_transfer(&id)?.map_or(Purpose::Office, |transfer| transfer.head().purpose);
-        let tasks =
-            convert::tasks_before(purpose, &case, call.dated(&call.query.world()), call.platform.level());
-        if let Some(text) = tasks.into_iter().find_map(|task| task.text) {
-            return Err(Failure::Refused(Refusal {
-                text_ru: text.ru,
-                text_en: text.en,
-                ..refuse(CASE_NOT_READY)
-            }));
-        }
+        call.expect_no_task(purpose, &case)?;
     }
     let command = Command::Add { case: case.id().to_owned(), reason: typed::line(&message.reason) };
     let (transfer, line, meta) = call.line_command((&id, case.id()), command).await?;
@@ -243,8 +245,14 @@ pub async fn hand_over(
     if let Some(transfer) =
         open.filter(|own| call.transfer_scope().is_ok_and(|scope| scope.covers(own.office())))
     {
-        if sheet::is_outdated(&call, &transfer, &sheet::cases(&call, &transfer)?) {
+        let cases = sheet::cases(&call, &transfer)?;
+        if sheet::is_outdated(&call, &transfer, &cases) {
             return Err(Failure::Refused(refuse(TRANSFER_NOT_PRINTED)));
+        }
+        for (_, case) in
+            cases.iter().filter(|(line, _)| message.check_tasks && line.stands == LineStatus::Listed)
+        {
+            call.expect_no_task(transfer.head().purpose, case)?;
         }
         call.prepare_register(&transfer, Some(&command)).await?;
     }

@@ -163,10 +163,7 @@ impl StatusText {
             ),
             CaseState::Interagency => (
                 l.t("Собираем недостающие справки", "We are getting the missing papers"),
-                l.t(
-                    "Мы сами запросили их в других ведомствах и ждём ответа.",
-                    "We have asked other authorities for them and await their answers.",
-                ),
+                l.t("Мы запросили их и ждём ответа.", "We have asked for them and await the answers."),
                 nothing,
             ),
             CaseState::AtAuthority => (

@@ -94,6 +94,9 @@ fn dispute(signed: &SignedIn, case: &v1::Case, dispute: &v1::PaymentDispute) -> 
             (l.t(". Исправьте его здесь или там. Если он общий, впишите всю его сумму и долю каждого дела.", ". Correct it here or there. If they share it, enter its whole sum and the share of each case."))
         }
         @if !signed.visit.is_offline() {
+            (action_form(&format!("/cases/{}/fee", case.case_id), l.t("Квитанция чужая: убрать из дела", "It is not this case's receipt: remove it"), "", "second", html! {
+                input type="hidden" name="replaces" value=(dispute.reference);
+            }))
             (action_form(&action, l.t("Сверить снова", "Compare again"), "", "second", reference.clone()))
             @if signed.is(Role::Head) && !case.annulled {
                 (action_form(&action, l.t("Это другая квитанция: зачесть", "This is another receipt: count it"), "", "small", html! { (reference) input type="hidden" name="overrule" value="1"; }))

@@ -139,7 +139,7 @@ async fn table(signed: &SignedIn, cases: &[CaseSummary]) -> PageResult<Html> {
                             @if !case.keep_until.is_empty() { br; small { (l.t("хранить до", "keep until")) " " (time::day(&case.keep_until)) } }
                             @if case.storage_over { " " (Tag::Late.of(l.t("срок хранения истёк", "storage expired"))) }
                         }
-                        td.actions { @if region::blocks(signed, case, "issue") { (l.t("не в этом офисе", "not in this office")) } @else { a.button.small href=(format!("/handing-out/{}", case.case_id)) { (l.t("Выдать", "Hand out")) } } }
+                        td.actions { @if is_withheld(case) { (l.t("выдать нельзя", "cannot be handed out")) } @else if region::blocks(signed, case, "issue") { (l.t("не в этом офисе", "not in this office")) } @else { a.button.small href=(format!("/handing-out/{}", case.case_id)) { (l.t("Выдать", "Hand out")) } } }
                     } @else {
                         td colspan="2" { (labels::case(l, case.state())) " · "
                             @if let Some(issued) = case.steps.iter().rfind(|step| step.step == "issue") { (time::date(issued.time.as_ref(), offset)) }
@@ -205,10 +205,16 @@ fn package(l: Language, case: &v1::Case, catalogue: &Catalogue, place: &str) -> 
     }
 }
 
+/// Returns true if a task keeps a ready result from its applicant.
+fn is_withheld(case: &v1::Case) -> bool {
+    let withholds = |kind| matches!(kind, v1::CaseTaskKind::Unblock | v1::CaseTaskKind::Duplicate);
+    super::tasks::of(case).iter().any(|task| withholds(task.kind()))
+}
+
 async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
     let (l, case) = (signed.l, case(&signed, &id).await?);
-    if !is_ready(case.state()) {
-        // The case was handed out in the meantime or is not ready yet. Its page shows which.
+    if !is_ready(case.state()) || case.blocked {
+        // The case was handed out in the meantime, is not ready yet, or is blocked. Its page shows which.
         return Ok(Redirect::to(&format!("/cases/{id}")).into_response());
     }
     let (catalogue, printed, place) = tokio::join!(
@@ -254,6 +260,9 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
                 (note(l, false, l.t("Документов нет в вашем офисе. Выдать их может только тот офис, где они лежат.", "The papers are not in your office. Only the office that holds them can hand them out.")))
             }
             (package(l, &case, &catalogue?, &place))
+        }
+        @if signed.has_level(crate::visit::LEDGERS_LEVEL) && !signed.visit.is_offline() && !region::blocks(&signed, &case, "send-to-authority") {
+            (papers::misprint_form(&signed, &case))
         }
     };
     Ok(page::full(&signed, title, content).into_response())

@@ -109,14 +109,15 @@ pub fn task_form(l: Language, case: &v1::Case, task: &v1::CaseTask) -> Html {
         .flat_map(|owed| &owed.papers)
         .filter(|one| task.papers.contains(&one.document));
     let is_return = task.kind() == v1::CaseTaskKind::Return;
-    let (to, taker) = match is_return {
-        true => (
+    let (to, taker) = match task.kind() {
+        v1::CaseTaskKind::Return => (
             PaperHolder::Recipient,
             l.t("Кто получил и по какому документу", "Who takes them, and on which document"),
         ),
-        false => {
-            (PaperHolder::Authority, l.t("Кто принял для ведомства", "Who takes them for the authority"))
+        v1::CaseTaskKind::Duplicate => {
+            (PaperHolder::Centre, l.t("Откуда получен дубликат", "Where the duplicate came from"))
         }
+        _ => (PaperHolder::Authority, l.t("Кто принял для ведомства", "Who takes them for the authority")),
     };
     html! {
         form method="post" action={ "/cases/" (case.case_id) "/papers" } data-steps {
@@ -162,9 +163,6 @@ pub fn section(signed: &SignedIn, case: &v1::Case) -> Html {
         !region::blocks(signed, case, "send-to-authority"),
         owed.papers.iter().find(|one| !one.held_by.is_empty()),
     );
-    // A return extends the term, which would hide the delay of a result that came late.
-    let is_late = case.deadline.as_ref().is_some_and(|deadline| deadline.passed);
-    let late_result_obstacle = term::obstacle(signed, case).filter(|_| is_late);
     html! {
         @if !case.number.is_empty() && (!owed.papers.is_empty() || owed.recalled || owed.suspension_ground.is_some()) {
             section #papers.panel {
@@ -182,19 +180,31 @@ pub fn section(signed: &SignedIn, case: &v1::Case) -> Html {
                         }
                     }
                 }
-                @if may_change && is_here && !case.blocked && ledger.result_returnable {
-                    details.unprinted {
-                        summary { (l.t("В результате ошибка", "The result has a mistake")) }
-                        @if let Some(obstacle) = late_result_obstacle {
-                            p { (obstacle) }
-                        } @else {
-                            form method="post" action={ (path) "/misprint" } {
-                                (request())
-                                (field(Field { name: "misprint", label: l.t("Что исправить: это прочтёт ведомство", "What to correct: the authority reads this"), required: true, ..Field::default() }))
-                                (field(Field { name: "days", id: "misprint-days", label: l.t("Срок, рабочих дней", "Term in working days"), value: "5", digits: true, required: true, ..Field::default() }))
-                                button.second { (l.t("Вернуть результат на исправление", "Return the result for correction")) }
-                            }
-                        }
+                @if may_change && is_here { (misprint_form(signed, case)) }
+            }
+        }
+    }
+}
+
+/// Renders the form that returns a misprinted result to the authority, if that is possible.
+pub fn misprint_form(signed: &SignedIn, case: &v1::Case) -> Html {
+    let (l, path) = (signed.l, format!("/cases/{}/papers", case.case_id));
+    let is_returnable = case.ledger.as_ref().is_some_and(|ledger| ledger.result_returnable);
+    // A return extends the term, which would hide the delay of a result that came late.
+    let is_late = case.deadline.as_ref().is_some_and(|deadline| deadline.passed);
+    let late_result_obstacle = term::obstacle(signed, case).filter(|_| is_late);
+    html! {
+        @if is_returnable && !case.blocked {
+            details.unprinted {
+                summary { (l.t("В результате ошибка", "The result has a mistake")) }
+                @if let Some(obstacle) = late_result_obstacle {
+                    p { (obstacle) }
+                } @else {
+                    form method="post" action={ (path) "/misprint" } {
+                        (request())
+                        (field(Field { name: "misprint", label: l.t("Что исправить: это прочтёт ведомство", "What to correct: the authority reads this"), required: true, ..Field::default() }))
+                        (field(Field { name: "days", id: "misprint-days", label: l.t("Срок, рабочих дней", "Term in working days"), value: "5", digits: true, required: true, ..Field::default() }))
+                        button.second { (l.t("Вернуть результат на исправление", "Return the result for correction")) }
                     }
                 }
             }

@@ -169,7 +169,7 @@ pub struct RecipientForm {
 
 impl RecipientForm {
     /// Validates the form and describes the recipient for the receipt: name, identity document and authority.
-    /// With `in_person`, an attorney is refused.
+    /// The receipt is Russian in any clerk's language. With `in_person`, an attorney is refused.
     pub fn received_by(
         &self,
         l: Language,
@@ -180,9 +180,12 @@ impl RecipientForm {
         let Known { person, mandate, obstacle, is_attorney } = match self.comer.as_str() {
             "other" => self.newcomer(l, parties, today)?,
             index => {
-                let mut people = parties.iter().flat_map(|party| known(l, party, today));
-                let found = index.parse().ok().and_then(|index| people.nth(index));
-                found.ok_or_else(|| PageError::new(l, l.t("Отметьте, кто пришёл", "Say who came")))?
+                let chosen = |language| {
+                    let mut people = parties.iter().flat_map(|party| known(language, party, today));
+                    let found = index.parse().ok().and_then(|index| people.nth(index));
+                    found.ok_or_else(|| PageError::new(l, l.t("Отметьте, кто пришёл", "Say who came")))
+                };
+                Known { obstacle: chosen(l)?.obstacle, ..chosen(Language::Russian)? }
             }
         };
         if in_person && is_attorney {
@@ -253,7 +256,7 @@ impl RecipientForm {
         }
         Ok(Known {
             person: Recipient { name, ..Recipient::default() },
-            mandate: Some(mandate.written(l)),
+            mandate: Some(mandate.written(Language::Russian)),
             obstacle: None,
             is_attorney: basis == Basis::Attorney,
         })

@@ -9,8 +9,8 @@ fn wording(l: Language, warning: &str) -> Option<&'static str> {
             "The new party has the old one's document, date of birth or contacts. Correct them unless they are its own.",
         ),
         reason::PAYMENT_REUSED => l.t(
-            "Этот платёж уже записан в другом деле. Проверьте его на вкладке «Пошлина». Если он общий, впишите всю его сумму и долю каждого дела.",
-            "Another case has this payment too. Check it on the Fee tab.",
+            "Один из платежей этого дела уже записан в другом деле. Проверьте его на вкладке «Пошлина». Если он общий, впишите всю его сумму и долю каждого дела.",
+            "Another case has one of this case's payments too. The Fee tab says which.",
         ),
         reason::EXEMPTION_REMOVED => l.t(
             "Плательщик сменился, поэтому льгота снята.",

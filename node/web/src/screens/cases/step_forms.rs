@@ -40,9 +40,12 @@ pub fn fields(
         "request-interagency" => {
             let requestable =
                 service.documents.iter().filter(|kind| kind.need() == DocumentNeed::Interagency);
+            // A letter settles a required request only if its subject has that request's title.
+            let required = case.obligations.iter().flat_map(|owed| &owed.unsendable_requests).next();
+            let subject = required.and_then(|kind| kind.name.as_ref()).map_or("", |title| &title.ru);
             html! {
                 (suggest_field("authority", l.t("Куда", "To"), "", true, catalogue.authorities()))
-                (suggest_field("subject", l.t("О чём", "About"), "", true, requestable.map(|kind| catalogue.text(kind.name.as_ref()))))
+                (suggest_field("subject", l.t("О чём", "About"), subject, true, requestable.map(|kind| catalogue.text(kind.name.as_ref()))))
                 (requests::fields(l, false))
             }
         }
@@ -82,7 +85,14 @@ pub fn fields(
         },
         "withdraw" => text("note", l.t("Причина, если названа", "Reason, if given"), false),
         "refuse-acceptance" => reason(&service.acceptance_grounds),
-        "return-for-correction" => text("note", l.t("Что нужно исправить", "What must be corrected"), true),
+        "return-for-correction" => text(
+            "note",
+            l.t(
+                "Что нужно исправить (это прочтёт и заявитель)",
+                "What must be corrected (the applicant reads this too)",
+            ),
+            true,
+        ),
         "register-result" => text(
             "reference",
             l.t(

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     prelude::*,
-    screens::{complex, region, registers::requests},
+    screens::{complex, prints, region, registers::requests},
     visit::LEDGERS_LEVEL,
 };
 use axum::extract::RawForm;
@@ -72,6 +72,10 @@ fn offered(case: &v1::Case, service: &v1::Service) -> Vec<&'static str> {
 fn available(signed: &SignedIn, case: &v1::Case, service: &v1::Service) -> Vec<&'static str> {
     let mut steps = offered(case, service);
     steps.retain(|step| !region::blocks(signed, case, step));
+    if tasks::of(case).iter().any(|task| task.kind() == CaseTaskKind::Request) {
+        // The case is not passed on before a required request has its answer.
+        steps.retain(|step| *step != "send-to-authority");
+    }
     if let Some(place) = steps.iter().position(|step| *step == "request-interagency")
         && signed.has_editions()
     {
@@ -213,11 +217,12 @@ fn consequence(l: Language, step: &str) -> &'static str {
     }
 }
 
-/// Returns the clerk's tasks that come before a step which moves the case on.
+/// Returns the clerk's tasks that come before a step which moves the case on, and the documents that are missing.
 fn skipped<'a>(case: &'a v1::Case, step: &'a str) -> impl Iterator<Item = &'a v1::CaseTask> {
     let moves_on = ["send-to-authority", "receive-result", "archive"].contains(&step);
     let own = tasks::of(case).iter().filter(move |task| moves_on && task.owner() == v1::CaseTaskOwner::Clerk);
-    own.take_while(move |task| task.step != step)
+    let missing = tasks::of(case).iter().filter(move |task| moves_on && task.kind() == CaseTaskKind::Bring);
+    own.take_while(move |task| task.step != step).chain(missing)
 }
 
 /// Shows which case a step concerns and what follows from it, with the step's fields.
@@ -264,6 +269,7 @@ async fn confirm(signed: SignedIn, Path((id, step)): Path<(String, String)>) -> 
                 a href=(back) { (l.t("Вернуться к делу", "Go back to the case")) }
             }
         }
+        @if step == "withdraw" && case.state() != v1::CaseState::Draft { (prints::withdrawal_button(l, &id)) }
     };
     Ok(page::full(&signed, label, content).into_response())
 }

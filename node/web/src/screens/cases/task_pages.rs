@@ -9,7 +9,11 @@ use okno_application::documents::APPLICATION;
 use okno_client::v1::CaseTaskKind as Kind;
 
 pub fn routes() -> Pages {
-    Pages::new().route("/cases/{id}/tasks/{task}", CLERKS, get_post(show, close))
+    Pages::new().route("/cases/{id}/tasks/{task}", CLERKS, get_post(show, close)).route(
+        "/cases/{id}/signed-on-paper",
+        CLERKS,
+        post(signed_on_paper),
+    )
 }
 
 fn kind(l: Language, name: &str) -> PageResult<Kind> {
@@ -18,10 +22,18 @@ fn kind(l: Language, name: &str) -> PageResult<Kind> {
         "ask" => Kind::Ask,
         "new-signature" => Kind::SignAgain,
         "call" => Kind::Call,
+        "inform" => Kind::Inform,
+        "duplicate" => Kind::Duplicate,
         "send-on" => Kind::SendOn,
         "return" => Kind::Return,
         _ => return Err(PageError::not_found(l)),
     })
+}
+
+/// The task that a page shows. Its forms name the occasion, so that they end no later task of the same kind.
+struct Shown {
+    path: String,
+    occasion: u32,
 }
 
 async fn show(signed: SignedIn, Path((id, name)): Path<(String, String)>) -> PageResult {
@@ -32,7 +44,7 @@ async fn show(signed: SignedIn, Path((id, name)): Path<(String, String)>) -> Pag
         // Somebody has done it, and the case's page shows what is next.
         return Ok(Redirect::to(&back).into_response());
     }
-    let here = format!("{back}/tasks/{name}");
+    let here = Shown { path: format!("{back}/tasks/{name}"), occasion: open[0].occasion };
     let (heading, body) = match kind {
         Kind::Correct => (
             l.t("Устранить замечания ведомства", "Correct the returned case"),
@@ -44,6 +56,12 @@ async fn show(signed: SignedIn, Path((id, name)): Path<(String, String)>) -> Pag
             sign_again(&signed, &case, &here).await?,
         ),
         Kind::Call => (l.t("Позвонить заявителю", "Call the applicant"), call(&signed, &case, &here)),
+        Kind::Inform => {
+            (l.t("Исправление после передачи", "A correction after the sending"), inform(l, &case, &here))
+        }
+        Kind::Duplicate => {
+            (l.t("Дубликат результата", "A duplicate of the result"), papers::task_form(l, &case, open[0]))
+        }
         Kind::SendOn => (
             l.t("Дослать документы в ведомство", "Send papers after the set"),
             papers::task_form(l, &case, open[0]),
@@ -65,10 +83,11 @@ async fn show(signed: SignedIn, Path((id, name)): Path<(String, String)>) -> Pag
 }
 
 /// Renders the form that closes a task with a note.
-fn closing(here: &str, question: &str, button: &str, is_main: bool) -> Html {
+fn closing(here: &Shown, question: &str, button: &str, is_main: bool) -> Html {
     html! {
-        form method="post" action=(here) data-steps data-start[is_main] {
+        form method="post" action=(here.path) data-steps data-start[is_main] {
             (request())
+            input type="hidden" name="occasion" value=(here.occasion);
             (field(Field { name: "note", label: question, required: true, ..Field::default() }))
             button id=[is_main.then_some("confirm")] .second[!is_main] data-next[is_main] { (button) }
         }
@@ -86,7 +105,7 @@ fn telephones(signed: &SignedIn, case: &v1::Case) -> Html {
     }
 }
 
-fn correct(signed: &SignedIn, case: &v1::Case, here: &str) -> Html {
+fn correct(signed: &SignedIn, case: &v1::Case, here: &Shown) -> Html {
     let (l, id) = (signed.l, &case.case_id);
     html! {
         (telephones(signed, case))
@@ -100,7 +119,7 @@ fn correct(signed: &SignedIn, case: &v1::Case, here: &str) -> Html {
     }
 }
 
-fn ask(signed: &SignedIn, case: &v1::Case, here: &str) -> Html {
+fn ask(signed: &SignedIn, case: &v1::Case, here: &Shown) -> Html {
     let l = signed.l;
     html! {
         (telephones(signed, case))
@@ -112,7 +131,7 @@ fn ask(signed: &SignedIn, case: &v1::Case, here: &str) -> Html {
     }
 }
 
-fn call(signed: &SignedIn, case: &v1::Case, here: &str) -> Html {
+fn call(signed: &SignedIn, case: &v1::Case, here: &Shown) -> Html {
     let l = signed.l;
     html! {
         (telephones(signed, case))
@@ -120,7 +139,19 @@ fn call(signed: &SignedIn, case: &v1::Case, here: &str) -> Html {
     }
 }
 
-async fn sign_again(signed: &SignedIn, case: &v1::Case, here: &str) -> PageResult<Html> {
+fn inform(l: Language, case: &v1::Case, here: &Shown) -> Html {
+    let is_decided = case.outcome() != v1::CaseOutcome::Unspecified;
+    html! {
+        p { @if is_decided {
+            (l.t("Если в результате прежние сведения, верните его на исправление на вкладке «Передача». Если он верен, отметьте это.", "If the result has the earlier data, return it for correction on the Transfer tab. If it is right, say so here."))
+        } @else {
+            (l.t("Напишите или позвоните в ведомство. Если ему нужно новое заявление, напечатайте его на вкладке «Бланки», дайте подписать и добавьте в документы дела.", "Write to the authority or call it. If it needs a new application, print one on the Forms tab, have it signed, and add it to the case's documents."))
+        } }
+        (closing(here, l.t("Что сделано", "What was done"), l.t("Исправление учтено", "It is dealt with"), true))
+    }
+}
+
+async fn sign_again(signed: &SignedIn, case: &v1::Case, here: &Shown) -> PageResult<Html> {
     let (l, id) = (signed.l, &case.case_id);
     let printed = prints::list(signed, id).await?;
     let current = printed.iter().rfind(|print| print.form == "application" && !print.outdated);
@@ -129,7 +160,7 @@ async fn sign_again(signed: &SignedIn, case: &v1::Case, here: &str) -> PageResul
         form method="post" action={ "/cases/" (id) "/prints" } {
             (request())
             input type="hidden" name="form" value="application";
-            input type="hidden" name="back" value=(here);
+            input type="hidden" name="back" value=(here.path);
             @if current.is_none() { button #confirm { (l.t("Напечатать исправленное заявление", "Print the corrected application")) } }
             @else { button.second { (l.t("Напечатать ещё раз", "Print again")) } }
         }
@@ -141,10 +172,8 @@ async fn sign_again(signed: &SignedIn, case: &v1::Case, here: &str) -> PageResul
                 (files::field("signed", l.t("Скан подписанного заявления", "The scan of the signed application"), files::SHEETS, true))
                 button #confirm { (l.t("Приложить скан", "Attach the scan")) }
             }
-            (action_form(&format!("/cases/{id}/documents"), l.t("Подписано на бумаге, без скана", "Signed on paper, without a scan"), "", "second", html! {
-                input type="hidden" name="kind" value=(APPLICATION);
-                input type="hidden" name="form" value="1";
-                input type="hidden" name="sheets" value="1";
+            (action_form(&format!("/cases/{id}/signed-on-paper"), l.t("Подписано на бумаге, без скана", "Signed on paper, without a scan"), "", "second", html! {
+                input type="hidden" name="print" value=(print.number);
             }))
             p { small { (l.t("Положите новое заявление в папку вместо прежнего.", "Put the new application into the folder in place of the earlier one.")) } }
         }
@@ -153,6 +182,28 @@ async fn sign_again(signed: &SignedIn, case: &v1::Case, here: &str) -> PageResul
             (closing(here, l.t("Почему новая подпись не нужна", "Why no new signature is needed"), l.t("Оставить прежнее заявление", "Keep the earlier application"), false))
         }
     })
+}
+
+/// Lists the application that was signed on a print, unless a later correction has outdated that print.
+async fn signed_on_paper(signed: SignedIn, Path(id): Path<String>, posted: Posted) -> PageResult<Redirect> {
+    let (l, number) = (signed.l, posted.typed_number(signed.l, "print")?);
+    if !prints::list(&signed, &id).await?.iter().any(|print| Some(print.number) == number && !print.outdated)
+    {
+        return Err(PageError::new(l, l.t(
+            "После печати сведения исправили ещё раз. Обновите страницу и напечатайте заявление заново.",
+            "The data was corrected again after this print. Reload the page, and print the application again.",
+        )));
+    }
+    let request = v1::AddDocumentRequest {
+        meta: posted.meta(),
+        case_id: id.clone(),
+        kind: APPLICATION.to_owned(),
+        form: v1::DocumentForm::Original.into(),
+        sheets: 1,
+        ..Default::default()
+    };
+    signed.call(request).await?;
+    Ok(page::saved(&format!("/cases/{id}")))
 }
 
 async fn close(
@@ -165,6 +216,7 @@ async fn close(
         case_id: id.clone(),
         kind: kind(signed.l, &name)?.into(),
         note: posted.required(signed.l, "note")?,
+        occasion: posted.typed_number(signed.l, "occasion")?,
     };
     signed.call(request).await.map_err(PageError::placed)?;
     Ok(page::saved(&format!("/cases/{id}")))

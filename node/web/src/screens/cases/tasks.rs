@@ -25,6 +25,8 @@ pub fn is_trouble(task: &v1::CaseTask) -> bool {
             | K::Correct
             | K::Ask
             | K::SignAgain
+            | K::Inform
+            | K::Duplicate
             | K::SendOn
             | K::StopWaiting
             | K::Call
@@ -42,6 +44,9 @@ pub fn tag(l: Language, task: &v1::CaseTask) -> Option<Html> {
         Kind::Correct => l.t("исправить", "to correct"),
         Kind::Ask => l.t("уточнить сведения", "details missing"),
         Kind::SignAgain => l.t("подписать заново", "to sign again"),
+        Kind::Inform => l.t("исправлено после передачи", "corrected after sending"),
+        Kind::Duplicate => l.t("нужен дубликат", "duplicate needed"),
+        Kind::Settle => l.t("внести ответ", "answer to record"),
         Kind::Request => l.t("отправить запрос", "request to send"),
         Kind::SendOn => l.t("дослать документы", "papers to send"),
         Kind::Resume => l.t("возобновить", "to resume"),
@@ -91,6 +96,10 @@ pub fn action(signed: &SignedIn, case: &v1::Case, task: &v1::CaseTask, steps: &[
         Kind::Ask => at(l.t("Уточнить сведения", "Complete the details"), "/tasks/ask"),
         Kind::SignAgain => {
             at(l.t("Подписать заявление заново", "Have it signed again"), "/tasks/new-signature")
+        }
+        Kind::Inform => at(l.t("Учесть исправление", "Deal with the correction"), "/tasks/inform"),
+        Kind::Duplicate if is_online => {
+            at(l.t("Отметить, что дубликат получен", "Record the duplicate"), "/tasks/duplicate")
         }
         Kind::Request if task.step.is_empty() => {
             at(l.t("Составить запрос", "Write the request"), &format!("/ask/{}/0", task.subject))

@@ -331,9 +331,15 @@ pub async fn cancel(signed: SignedIn, Form(form): Form<BookingForm>) -> PageResu
 pub async fn choose(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageResult<Html> {
     let l = signed.l;
     let title = l.t("Записать посетителя", "Book an appointment");
-    if query.service.is_empty() && query.q.is_empty() {
+    if query.service.is_empty()
+        && (query.q.is_empty() || !services::is_unambiguous(&signed, &query.q).await?)
+    {
+        let found = services::matches(&signed, &query.q).await?;
         let content = html! {
-            form.panel.new method="get" action="/desk/book" { (services::field(l, "book-service", l.t("Какая услуга нужна", "Service needed"), true)) }
+            form.panel.new method="get" action="/desk/book" {
+                (services::field(l, "book-service", l.t("Какая услуга нужна", "Service needed"), true))
+                @if !query.q.is_empty() { div.found { (found) } }
+            }
         };
         return Ok(frame(&signed, title, content));
     }

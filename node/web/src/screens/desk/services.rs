@@ -37,12 +37,17 @@ pub struct SearchQuery {
 
 /// `GET /desk/services?q=…`: renders the result buttons while the officer types.
 pub async fn list(signed: SignedIn, Query(query): Query<SearchQuery>) -> PageResult<Html> {
+    matches(&signed, &query.q).await
+}
+
+/// Renders a button for each service that matches the typed text.
+pub async fn matches(signed: &SignedIn, typed: &str) -> PageResult<Html> {
     let l = signed.l;
-    if query.q.trim().is_empty() {
+    if typed.trim().is_empty() {
         return Ok(html! {});
     }
     let list = names::service_list(&signed.visit).await?;
-    let found = search(&list, &signed.office()?.code, &query.q);
+    let found = search(&list, &signed.office()?.code, typed);
     Ok(html! {
         @if found.is_empty() { (empty_message(l.t("Такой услуги нет", "There is no such service"))) }
         @for service in found.iter().take(SUGGESTIONS_MAX) { (button(l, service)) }
@@ -52,6 +57,12 @@ pub async fn list(signed: SignedIn, Query(query): Query<SearchQuery>) -> PageRes
 fn button(l: Language, service: &v1::ServiceSummary) -> Html {
     let title = names::clipped(names::title(service, l == Language::English), names::TITLE_MAX);
     html! { button.small name="service" value=(service.code) { (title) } }
+}
+
+/// Returns true if the typed text names exactly one service.
+pub async fn is_unambiguous(signed: &SignedIn, typed: &str) -> PageResult<bool> {
+    let list = names::service_list(&signed.visit).await?;
+    Ok(only_match(&list, &signed.office()?.code, typed).is_some())
 }
 
 /// Returns the code of the service whose button was pressed, or else of the only service that matches the

@@ -151,6 +151,8 @@ async fn hand_over(
 ) -> PageResult<Redirect> {
     let Signers { request, given_by, taken_by } = form;
     let meta = forms::meta(&request, 0);
-    signed.call(v1::HandOverTransferRequest { meta, transfer_id: id, given_by, taken_by }).await?;
+    signed
+        .call(v1::HandOverTransferRequest { meta, transfer_id: id, given_by, taken_by, check_tasks: false })
+        .await?;
     Ok(page::saved("/courier"))
 }

@@ -45,6 +45,8 @@ struct Fields {
     given_by: String,
     taken_by: String,
     left_behind: bool,
+    /// True if the page has shown no case with a task, so that the clerk has yet to learn of one.
+    check_tasks: bool,
 }
 
 fn path(transfer: Option<v1::Transfer>) -> String {
@@ -152,7 +154,7 @@ fn lines(signed: &SignedIn, transfer: &v1::Transfer, titles: &Titles, here: &str
                                 td.stands {
                                     strong { (line_label(l, line.state())) } br;
                                     @match (line.state(), &line.authority_deadline) {
-                                        (TransferLineState::Out, _) if case.state() != v1::CaseState::AtAuthority => small { (labels::case(l, case.state())) },
+                                        (TransferLineState::Out, _) if case.state() != v1::CaseState::AtAuthority => small { (labels::listed(l, &case)) },
                                         (TransferLineState::Out, Some(due)) => {
                                             small { (l.t("до ", "until ")) (time::day(&due.date)) }
                                             @if due.date < today { " " (Tag::Late.of(l.t("просрочено", "overdue"))) }
@@ -237,6 +239,7 @@ fn to_hand_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Html 
             @if printed {
                 form method="post" action=(format!("{here}/hand-over")) data-steps {
                     (request())
+                    input type="hidden" name="check_tasks" value=(unready.is_empty());
                     (field(Field { name: "given_by", label: l.t("Кто передал", "Handed over by"), value: &signed.me.name, required: true, ..Field::default() }))
                     (field(Field { name: "taken_by", label: taker, required: true, ..Field::default() }))
                     button.second[!unready.is_empty()] { (l.t("Отметить передачу", "Record the handover")) }
@@ -348,9 +351,14 @@ async fn hand_over(
     Path(id): Path<String>,
     Form(fields): Form<Fields>,
 ) -> PageResult<Redirect> {
-    let Fields { request, given_by, taken_by, .. } = fields;
-    let request =
-        v1::HandOverTransferRequest { meta: forms::meta(&request, 0), transfer_id: id, given_by, taken_by };
+    let Fields { request, given_by, taken_by, check_tasks, .. } = fields;
+    let request = v1::HandOverTransferRequest {
+        meta: forms::meta(&request, 0),
+        transfer_id: id,
+        given_by,
+        taken_by,
+        check_tasks,
+    };
     Ok(page::saved(&path(signed.call(request).await?.transfer)))
 }
 

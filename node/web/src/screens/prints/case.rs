@@ -10,11 +10,10 @@ use okno_client::v1::CaseState;
 use std::collections::BTreeMap;
 
 pub fn routes() -> Pages {
-    Pages::new().route("/cases/{id}/prints", CLERKS, post(print)).route(
-        "/files/signed/{id}",
-        CLERKS,
-        files::upload_route(signed),
-    )
+    Pages::new()
+        .route("/cases/{id}/prints", CLERKS, post(print))
+        .route("/cases/{id}/prints/discard", CLERKS, post(discard))
+        .route("/files/signed/{id}", CLERKS, files::upload_route(signed))
 }
 
 fn name(l: Language, form: &str) -> &str {
@@ -27,6 +26,7 @@ fn name(l: Language, form: &str) -> &str {
         "paper-copy" => l.t("Бумажный экземпляр", "Paper copy"),
         "fee" => l.t("Квитанция на оплату", "Payment slip for the fee"),
         "refund" => l.t("Заявление о возврате платы", "Application for a refund"),
+        "withdrawal" => l.t("Заявление об отзыве", "Request to withdraw"),
         "papers" => l.t("Акт передачи документов", "Handover record"),
         "payment" => l.t("Платёжный документ", "Payment document"),
         other => other,
@@ -95,6 +95,7 @@ fn due(case: &v1::Case) -> impl Iterator<Item = &'static str> {
         ("refund", case.obligations.as_ref().is_some_and(|owed| owed.refundable_kopecks > 0)),
         ("receipt", accepted && !case.annulled),
         ("issue", issued),
+        ("withdrawal", accepted && !issued && !case.annulled),
         ("papers", case.ledger.as_ref().is_some_and(|ledger| ledger.has_act)),
         ("refusal", refused && !case.annulled),
     ];
@@ -117,6 +118,16 @@ pub fn beside_receipt(l: Language, case: &str) -> Html {
     } }
 }
 
+/// Renders the button that prints the applicant's request to withdraw, and then returns to that step.
+pub fn withdrawal_button(l: Language, case: &str) -> Html {
+    let fields = html! {
+        input type="hidden" name="form" value="withdrawal";
+        input type="hidden" name="back" value=(format!("/cases/{case}/steps/withdraw"));
+    };
+    let words = l.t("Напечатать заявление об отзыве", "Print the request to withdraw");
+    action_form(&format!("/cases/{case}/prints"), words, "", "second", fields)
+}
+
 /// Renders the printed forms section of a case's page.
 pub fn section(
     l: Language,
@@ -126,6 +137,8 @@ pub fn section(
     offset: i32,
 ) -> Html {
     let page = format!("/cases/{}", case.case_id);
+    let is_changeable =
+        case.state() == CaseState::Draft || case.obligations.as_ref().is_some_and(|owed| owed.correctable);
     let titles: Vec<_> = prints
         .iter()
         .rev()
@@ -177,16 +190,47 @@ pub fn section(
                         (request())
                         (choice("print", l.t("Какой бланк", "Which form"), "", titles.iter().map(|(number, title)| (number.as_str(), title.as_str()))))
                         (files::field("signed", l.t("Скан", "Scan"), files::SHEETS, true))
-                        p { small { (l.t("Приложенный файл нельзя убрать, а сканы исправленного заявления уйдут в ведомство. Если ошиблись файлом, составьте бланк заново и приложите к нему верный скан.", "An added file cannot be removed, and the scans of a corrected application go to the authority. After a wrong file, create the form again and add the right scan to it.")) } }
                         button { (l.t("Приложить к бланку", "Add to the form")) }
                     }
                 }
             }
+            @if is_changeable { (discard_form(l, &page, prints)) }
             @if !case.number.is_empty() && !case.annulled {
                 p.further { a href=(format!("{page}/copy")) { (l.t("Бумажный экземпляр электронного документа", "Paper copy of an electronic document")) } }
             }
         }
     }
+}
+
+/// Renders the form that removes a print's wrong scans, if any print has one.
+fn discard_form(l: Language, page: &str, prints: &[v1::CasePrint]) -> Html {
+    let scanned = Vec::from_iter(prints.iter().rev().filter(|one| !one.signed.is_empty()).map(|one| {
+        let files = Vec::from_iter(one.signed.iter().map(|scan| scan.name.as_str())).join(", ");
+        (one.number.to_string(), format!("{} (№ {}): {files}", name(l, &one.form), one.number))
+    }));
+    html! { @if !scanned.is_empty() {
+        details #discard-signed {
+            summary { (l.t("Убрать ошибочный скан бланка", "Remove a wrong scan of a form")) }
+            form method="post" action=(format!("{page}/prints/discard")) {
+                (request())
+                (choice("scanned", l.t("Какие сканы убрать", "Which scans to remove"), "", scanned.iter().map(|(number, title)| (number.as_str(), title.as_str()))))
+                (field(Field { name: "discard_reason", label: l.t("Что с ними не так", "What is wrong with them"), required: true, ..Field::default() }))
+                button.second { (l.t("Убрать сканы", "Remove the scans")) }
+            }
+        }
+    } }
+}
+
+async fn discard(signed: SignedIn, Path(id): Path<String>, posted: Posted) -> PageResult<Redirect> {
+    let request = v1::AttachSignedSheetRequest {
+        meta: posted.meta(),
+        case_id: id.clone(),
+        print: posted.typed_number(signed.l, "scanned")?.unwrap_or_default(),
+        file: None,
+        discard_reason: Some(posted.required(signed.l, "discard_reason")?),
+    };
+    signed.call(request).await.map_err(PageError::placed)?;
+    Ok(Redirect::to(&format!("/cases/{id}#prints")))
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -231,7 +275,15 @@ async fn signed(Path(id): Path<String>, form: UploadForm) -> PageResult {
     for (n, scan) in (0..).zip(scans) {
         let file = Some(files::named(&scan));
         let meta = forms::meta(form.text("request"), n);
-        signed.call(v1::AttachSignedSheetRequest { meta, case_id: id.clone(), print, file }).await?;
+        signed
+            .call(v1::AttachSignedSheetRequest {
+                meta,
+                case_id: id.clone(),
+                print,
+                file,
+                discard_reason: None,
+            })
+            .await?;
     }
     Ok(Redirect::to(&format!("/cases/{id}")).into_response())
 }

@@ -105,6 +105,7 @@ impl Day {
             transfer_id,
             given_by: "Сотрудник".into(),
             taken_by: "Курьер".into(),
+            check_tasks: false,
         })
         .await?;
 

@@ -250,7 +250,9 @@ pub async fn run(session: &Session, command: FormCommand) -> Result<(), Failure>
             let case = session.call(v1::GetCaseRequest { read, case_id: case_id.clone() }).await?.case;
             let scan = files::upload(session, &case.unwrap_or_default().office, &file).await?;
             let file = Some(v1::NamedFile { id: scan.id, name: scan.name });
-            let response = session.call(v1::AttachSignedSheetRequest { meta, case_id, print, file }).await?;
+            let response = session
+                .call(v1::AttachSignedSheetRequest { meta, case_id, print, file, discard_reason: None })
+                .await?;
             output::print(format, &response, |_| format!("the scan lies beside print {print}"));
         }
     }

@@ -220,7 +220,13 @@ pub async fn transfer(session: &Session, command: TransferCommand) -> Result<(),
         TransferCommand::HandOver { transfer, given_by, taken_by } => {
             session
                 .confirm(&format!("Register {transfer} is marked as handed over; this cannot be undone."))?;
-            told!(v1::HandOverTransferRequest { meta, transfer_id: transfer, given_by, taken_by });
+            told!(v1::HandOverTransferRequest {
+                meta,
+                transfer_id: transfer,
+                given_by,
+                taken_by,
+                check_tasks: false
+            });
         }
         TransferCommand::Attach { transfer, file, name } => {
             told!(v1::AttachTransferScanRequest { meta, transfer_id: transfer, file_id: file, name });

@@ -5,6 +5,7 @@
 
 use crate::{
     centre::Centre,
+    oracles::duties::phones,
     script::Step,
     walk::{Outcome, Walk},
 };
@@ -31,6 +32,10 @@ struct Follower<'a> {
 pub async fn finish(walk: &mut Walk, centre: &mut Centre, random: &mut Random) {
     let mut follower = Follower { walk, centre, random, delayed: BTreeSet::new(), number: 0 };
     follower.take("connector start").await;
+    for number in 1..=follower.walk.cases.len() {
+        follower.number = number;
+        follower.mistype_phone().await;
+    }
     follower.take("auditor watch").await;
     for _ in 0..ROUNDS_MAX {
         let before = follower.walk.cases.clone();
@@ -38,6 +43,9 @@ pub async fn finish(walk: &mut Walk, centre: &mut Centre, random: &mut Random) {
             follower.number = number;
             if !follower.case().service.is_empty() && !follower.case().blocked {
                 follower.advance().await;
+                if follower.case().state() == CaseState::ReadyForIssue {
+                    follower.take("auditor listen").await;
+                }
             }
         }
         if follower.walk.cases == before {
@@ -91,6 +99,23 @@ impl Follower<'_> {
             |choice: &&String| choice.split_once('=').is_some_and(|(name, value)| offer.allows(name, value));
         let choices = String::from_iter(choices.iter().filter(fits).map(|choice| format!(" | {choice}")));
         self.take(&format!("{role} press {}{choices}", offer.name)).await
+    }
+
+    /// In half of the accepted cases, the applicant asks for text messages, and then has the telephone corrected.
+    async fn mistype_phone(&mut self) {
+        let (case, clerk) = (self.case(), self.clerk());
+        let phone = phones(&case).into_iter().next().unwrap_or_default();
+        if case.state() != CaseState::Accepted || case.blocked || phone.is_empty() || self.random.percent(50)
+        {
+            return;
+        }
+        self.take(&format!("{clerk} open /cases/#N")).await;
+        let choices = ["sms=?".to_owned(), format!("phone={phone}")];
+        self.press(clerk, |offer| offer.name.contains("/notices"), &choices).await;
+        self.take(&format!("{clerk} open /cases/#N/applicants")).await;
+        let choices =
+            [format!("applicants[0].contact.phone=+7 901 000-00-{:02}", self.number), "reason=?".to_owned()];
+        self.press(clerk, |offer| offer.name.contains("/applicants «Сохранить"), &choices).await;
     }
 
     async fn advance(&mut self) {

@@ -41,6 +41,10 @@ pub enum Plant {
     StrayCopy,
     /// The node's stored facts of acceptances are overwritten.
     DamagedReport,
+    /// Nothing is corrupted: the script's staff ignore the blue button.
+    CarelessStaff,
+    /// A notice goes to the number that the script has corrected.
+    FormerPhone,
 }
 
 impl Plant {
@@ -72,6 +76,12 @@ impl Plant {
             Self::EmptyExport => table.clear(),
             Self::LeakedPeople => table.extend((1..100).map(markers::surname)),
             _ => {}
+        }
+    }
+
+    pub fn corrupt_notice(self, body: &mut String) {
+        if self == Self::FormerPhone {
+            *body = body.replace("9001112244", "9001112233");
         }
     }
 

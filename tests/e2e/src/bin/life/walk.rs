@@ -163,6 +163,7 @@ impl Walk {
             }
             ("auditor", "verify") => self.verify_reports(centre).await,
             ("auditor", "watch") => self.duties.is_following = true,
+            ("auditor", "listen") => self.read_notices(centre).await,
             ("auditor", "ended") => self.check_ends(),
             ("auditor", "export") => self.export_cases(centre).await,
             ("auditor", "compare") => self.compare_views(centre).await?,

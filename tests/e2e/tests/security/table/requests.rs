@@ -117,6 +117,7 @@ impl Values {
             "MoveCase.draft_id": id, "MovePapers.papers": 999, "MovePapers.to": 1,
             "ReturnResult.term": {"days": 1, "kind": 1},
             "CloseCaseTask.kind": "CASE_TASK_KIND_CALL", "ArrangeScan.discard_reason": null,
+            "AttachSignedSheet.discard_reason": null,
         });
         let groups = [privacy, ledgers, texts, words, scalars, messages, entries, reads, writes];
         Self(

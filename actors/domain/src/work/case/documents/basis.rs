@@ -16,6 +16,8 @@ use serde::{Deserialize, Serialize};
 
 /// The code of the form that the parties sign.
 const FORM: &str = "application";
+/// The forms that state the parties, or a fee that follows from the answers.
+const DERIVED_FORMS: [&str; 4] = [FORM, "consent", "receipt", "fee"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FormerBasis {
@@ -51,9 +53,10 @@ impl Case {
         former.map(|former| former.basis)
     }
 
-    /// Returns true for a printed application that does not state today's data.
+    /// Returns true for a print that was made from other data than today's.
     pub fn is_print_outdated(&self, print: &Print) -> bool {
-        print.sheet.form == FORM && self.former_basis_of(print).is_some_and(|basis| basis != self.basis())
+        DERIVED_FORMS.contains(&print.sheet.form.as_str())
+            && self.former_basis_of(print).is_some_and(|basis| basis != self.basis())
     }
 
     /// Returns true for a listed application that was signed before a change of its data.
@@ -104,20 +107,23 @@ impl Case {
         Some(print.signed.iter().map(|file| SetFile { file: file.clone(), signatures: Vec::new() }).collect())
     }
 
-    /// Returns the entry that notes this case's basis, if the change to `after` outdates an application.
+    /// Returns the entry that notes this case's basis, if the change to `after` outdates an application or a print.
     pub(crate) fn basis_change(&self, after: &Self, context: &Context<'_>) -> Option<Event> {
         if !level::allows(context.level, level::TASKS) || !self.has_other_data_than(after) {
             return None;
         }
-        let last_print = self.printed_applications().next_back().map_or(0, |print| print.number);
+        let last_print = self.prints().rfind(|print| DERIVED_FORMS.contains(&print.sheet.form.as_str()));
+        let last_print = last_print.map_or(0, |print| print.number);
         let listed = self.listed_applications().filter(|_| self.state() != State::Draft);
         let last_document = listed.map(|one| one.number).max().unwrap_or(0);
         // If nothing was made under this basis, there is nothing to note, unless a clerk has closed the task for it.
         let noted = self.ledger().former_bases.last();
         let (noted_print, noted_document) =
             noted.map_or((0, 0), |last| (last.last_print, last.last_document));
-        let is_needed =
-            last_print > noted_print || last_document > noted_document || self.is_closed(Closable::SignAgain);
+        let is_needed = last_print > noted_print
+            || last_document > noted_document
+            || self.is_closed(Closable::SignAgain)
+            || self.is_closed(Closable::Inform);
         is_needed
             .then(|| Entry::Outdated(FormerBasis { basis: self.basis(), last_print, last_document }).into())
     }

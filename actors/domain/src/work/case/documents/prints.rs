@@ -1,18 +1,20 @@
 //! The forms printed for a case. Each is stored as a file, so that it can be reprinted byte for byte,
 //! together with scans of the signed paper.
 //!
-//! Invariants: a print is never changed or removed, except that scans may be added. It holds each of its
+//! Invariants: a print is never changed or removed, except that scans may be added, and discarded until the set leaves. It holds each of its
 //! files once. Printing is allowed in every state, because the hand-out receipt is printed after the case
 //! ends.
 
 use crate::{
     access::stamp,
-    case::{Case, Event, Reply, Stamp, decide::done, get, put, scans::FILES_MAX},
+    case::{
+        Case, Event, Reply, Stamp, State, check, decide::done, get, ledger::Entry, put, scans::FILES_MAX,
+    },
     entity::{Context, Decision, Refusal},
     file::{self, FileId, FileRef, Media},
     limits::CODE_MAX,
-    refusal::{CASE_LIMIT, FIELD_INVALID, PRINT_UNKNOWN, refuse},
-    validators::expect_code,
+    refusal::{CASE_LIMIT, FIELD_INVALID, PRINT_UNKNOWN, SCAN_FIXED, refuse},
+    validators::{expect_code, expect_text},
 };
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -120,6 +122,31 @@ impl Case {
         let mut print = Print::clone(print);
         print.signed.push(scan.clone());
         Ok(self.printed(print, scan))
+    }
+
+    /// Removes all scans of a print, because one is wrong and might go to the authority with the set.
+    pub(crate) fn discard_signed(&self, number: u32, reason: &str) -> Result<Decision<Self>, Refusal> {
+        expect_text("discard_reason", "Причина", reason, check::LINE_MAX)?;
+        let print = get(&self.prints, number);
+        let print = print.ok_or_else(|| refuse(PRINT_UNKNOWN).with("print", number.to_string()))?;
+        let reply = Reply::Printed(Arc::new(Print { signed: Vec::new(), ..Print::clone(print) }));
+        if print.signed.is_empty() {
+            return Ok(done(Vec::new(), reply));
+        }
+        if self.state() != State::Draft && !self.is_correctable() {
+            return Err(refuse(SCAN_FIXED).with("state", self.state().name()));
+        }
+        let entry = Entry::SignedDiscarded { print: number, reason: reason.to_owned() };
+        let mut decision = done(vec![entry.into()], reply);
+        decision.sends.extend(print.signed.iter().map(|scan| file::released(scan.id)));
+        Ok(decision)
+    }
+
+    pub(crate) fn clear_signed(&mut self, number: u32) {
+        if let Some(print) = get(&self.prints, number) {
+            let cleared = Print { signed: Vec::new(), ..Print::clone(print) };
+            self.put_print(&Arc::new(cleared));
+        }
     }
 
     fn printed(&self, print: Print, new: &FileRef) -> Decision<Self> {

@@ -93,7 +93,7 @@ impl Case {
             && !self.is_at_authority()
             && !self.state().is_over()
             && !self.has_result()
-            && self.state() != State::Suspended
+            && !matches!(self.state(), State::Interagency | State::Suspended)
             && self.ledger().former_bases.is_empty()
         {
             decision.timers.extend(self.needs_round(&decision.events).then(|| notices::wake(context.now_ms)));
@@ -135,6 +135,7 @@ impl Case {
                 ));
                 gate.add(self.basis_change(&gate.after, context));
                 gate.add(self.outdated_acceptance(&gate.after));
+                gate.add(self.return_shown(&gate.after, context));
                 gate.add(gate.after.relist(context));
                 gate.add(
                     gate.after.missing_search_rows(context.level).filter(|_| self.root.opened.is_none()),
@@ -248,7 +249,8 @@ impl Gate<'_> {
         }
         // An older node would refuse these events in an office's offline correction.
         if level::allows(self.context.level, level::TASKS) {
-            self.add(self.before.follow_contacts(&members));
+            let clears = matches!(command, Some(Command::CorrectApplicants { clears_contacts: true, .. }));
+            self.add(self.before.follow_contacts(&members, clears));
         }
         if level::allows(self.context.level, level::PARTIES) {
             self.add(self.after.identify(members));

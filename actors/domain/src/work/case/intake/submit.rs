@@ -102,6 +102,7 @@ impl Case {
                     reason,
                     refilled: None,
                     ids: Vec::new(),
+                    clears_contacts: false,
                 });
             }
             // An accepted case is only compared. A draft also follows a new edition with its answers.

@@ -85,12 +85,14 @@ pub enum Command {
     ConfirmDelivery { party: u32, documents: Vec<u32> },
     /// A head lets the case go on without a required request that cannot be sent.
     WaiveRequest { kind: String, reason: String },
-    /// Ends a task that leaves no other trace, with a note on what was done.
-    CloseTask { task: Closable, note: String },
+    /// Ends a task that leaves no other trace, with a note on what was done. `seen` is the occasion that the caller has read.
+    CloseTask { task: Closable, note: String, seen: Option<u32> },
     /// The folder has come from the authority, and no register awaits it.
     Arrive(AuthorityResponse),
     /// The folder has never left, although this register was handed over with it.
     LeaveBehind { transfer: String },
+    /// Removes the scans of a print's signed paper. The reply is [`Reply::Printed`].
+    DiscardSigned { print: u32, reason: String },
 }
 
 impl case::Command {
@@ -221,6 +223,15 @@ pub enum Entry {
     },
     /// The case stands in these queues from now on.
     Queued(Queued),
+    /// The scans of this print's signed paper are removed. Only the history keeps the reason.
+    SignedDiscarded {
+        print: u32,
+        reason: String,
+    },
+    /// A corrected contact cannot get the notices that the choice with this number sent to the former one.
+    AddressLost(u32),
+    /// The applicant may read the reason of the return with this step number. Releases showed such reasons only to the centre.
+    ReturnShown(u32),
 }
 
 impl Event {
@@ -264,6 +275,12 @@ pub struct Ledger {
     pub closed: Vec<Closed>,
     #[serde(with = "Since::<12>")]
     pub queued: Queued,
+    /// The numbers of the choices of notices that have lost an address to a correction.
+    #[serde(with = "Since::<12>")]
+    pub lost_addresses: Vec<u32>,
+    /// The step number of the last return for correction whose reason the applicant may read, or 0.
+    #[serde(with = "Since::<12>")]
+    pub shown_return: u32,
 }
 
 impl Case {
@@ -293,6 +310,9 @@ impl Case {
             Entry::Decided(decided) => ledger.decided = Some(decided),
             Entry::Waived { kind, .. } => ledger.waived.push(kind),
             Entry::ScanDiscarded { .. } => {}
+            Entry::SignedDiscarded { print, .. } => self.clear_signed(print),
+            Entry::AddressLost(choice) => ledger.lost_addresses.push(choice),
+            Entry::ReturnShown(step) => ledger.shown_return = step,
             Entry::Queued(queued) => ledger.queued = queued,
             Entry::Outdated(former) => ledger.former_bases.push(former),
             Entry::TaskClosed { closed, .. } => ledger.closed.push(closed),
@@ -362,7 +382,8 @@ impl Case {
                 self.confirm_delivery(*party, documents, context)
             }
             Command::WaiveRequest { kind, reason } => self.waive_request(kind, reason, context),
-            Command::CloseTask { task, note } => self.close_task(*task, note, context),
+            Command::CloseTask { task, note, seen } => self.close_task((*task, *seen), note, context),
+            Command::DiscardSigned { print, reason } => self.discard_signed(*print, reason),
             Command::Arrive(back) => self.arrive_unlisted(back, context),
             Command::LeaveBehind { transfer } => self.leave_behind(transfer, context),
             Command::Give { to, shares } => self.give(to, shares, context),
@@ -424,10 +445,13 @@ impl Case {
         let owes_papers = self.owes_papers();
         let sends = self.is_at_authority() && self.papers().any(|(item, _)| self.must_follow(item));
         let authority = self.service(context.dated()).map_or("", |service| &service.authority);
+        let is_sent_back = level::allows(context.level, level::TASKS)
+            && self.returned().is_some()
+            && self.set_holder() == Holder::Authority;
         let lists = [
             (List::ToReturn, office, owes_papers),
             (List::ToSend, office, sends),
-            (List::Recalled, authority, self.is_recalled()),
+            (List::Recalled, authority, self.is_recalled() || is_sent_back),
             (List::Batch, batch, !batch.is_empty()),
             (List::Object, self.object(), !self.object().is_empty()),
             (List::Disputed, office, self.needs_disputed_payment()),

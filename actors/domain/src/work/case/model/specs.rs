@@ -25,6 +25,7 @@ rows! { Command {
     // Upgrading older cases can wait while new work is blocked.
     Self::BringUpToDate => begins(&[]).since(level::NUMBERS),
     // This is allowed while new work is blocked, so that a result need not be handed out under a wrong name.
+    Self::CorrectApplicants { clears_contacts: true, .. } => completes(&[Method::CorrectApplicants]).since(level::TASKS),
     Self::CorrectApplicants { .. } => completes(&[Method::CorrectApplicants]).since(level::NUMBERS),
     Self::Correspond { .. } => completes(&[Method::RecordRequest, Method::RecordAnswer]).since(level::DOCUMENTS),
     Self::SendSet(_) => completes(&[Method::SendDocumentSet]).since(level::DOCUMENTS),
@@ -74,6 +75,8 @@ rows! { Command {
             completes(&[Method::HandleAuthoritySet]).since(level::DELIVERIES),
         Self::Ledger(own) if matches!(**own, ledger::Command::CloseTask { .. }) =>
             completes(&[Method::CloseCaseTask]).since(level::TASKS),
+        Self::Ledger(own) if matches!(**own, ledger::Command::DiscardSigned { .. }) =>
+            completes(&[Method::AttachSignedSheet]).since(level::TASKS),
         Self::Ledger(own) if matches!(**own, ledger::Command::Arrive(_)) =>
             completes(&[Method::CheckOffCase]).since(level::TASKS),
         Self::Ledger(own) if matches!(**own, ledger::Command::LeaveBehind { .. }) =>

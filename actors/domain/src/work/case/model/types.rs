@@ -97,6 +97,9 @@ pub enum Command {
             skip_serializing_if = "crate::since::Since::<10>::is_absent"
         )]
         ids: Vec<u32>,
+        /// True if the caller states all contacts, so that notices to one that it has removed end.
+        #[serde(default, with = "Since::<12>", skip_serializing_if = "Since::<12>::is_absent")]
+        clears_contacts: bool,
     },
     /// Recalculates the case's dates under the current production calendars. Issued by nodes.
     Recount,

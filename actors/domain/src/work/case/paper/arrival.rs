@@ -16,7 +16,7 @@ use crate::{
     catalogue::Dated,
     entity::{Context, Decision, Refusal},
     level,
-    refusal::{CASE_CHECKED_OFF, CASE_NOT_ON_TRANSFER, CASE_ON_TRANSFER, PAPER_LEFT, refuse},
+    refusal::{CASE_CHECKED_OFF, CASE_NOT_ON_TRANSFER, CASE_ON_TRANSFER, PAPER_CONFLICT, PAPER_LEFT, refuse},
     transfer::{AuthorityResponse, LineStatus, Report},
 };
 
@@ -68,6 +68,13 @@ impl Case {
     fn awaited_papers(&self, back: &AuthorityResponse) -> Result<Vec<Item>, Refusal> {
         if let Some(own) = self.placement().filter(|own| own.stands.holds()) {
             return Err(refuse(CASE_ON_TRANSFER).with("transfer", own.number.clone()));
+        }
+        if self.must_follow(Item::Result) {
+            return Err(explained(
+                PAPER_CONFLICT,
+                "Результат с ошибкой ещё числится в МФЦ. Сначала нажмите в деле «Дослать документы»",
+                "The misprinted result is still in the centre: record that it has gone to the authority first",
+            ));
         }
         if self.decision_on_arrival(back).is_some() {
             return Ok(Vec::new());

@@ -233,6 +233,7 @@ impl Case {
                     && (self.ledger().lists.owes_papers || !matches!(state, State::Issued | State::Archived))
                     && (!self.is_at_authority() || self.is_set_taken())
             }
+            (Purpose::Unclaimed, _) if self.is_result_lost() => false,
             (Purpose::Unclaimed, State::Unclaimed) => true,
             (Purpose::Unclaimed, State::ReadyForIssue) => self.root.marks.storage_over_ms.is_some(),
             _ => false,

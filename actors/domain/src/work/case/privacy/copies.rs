@@ -410,7 +410,10 @@ impl Event {
         match self {
             Self::Ledger(entry) => {
                 use crate::case::ledger::Entry;
-                !matches!(**entry, Entry::Indexed { .. } | Entry::Queued(_))
+                !matches!(
+                    **entry,
+                    Entry::Indexed { .. } | Entry::Queued(_) | Entry::AddressLost(_) | Entry::ReturnShown(_)
+                )
             }
             Self::Work(_) | Self::Restricted(_) => true,
             Self::Stepped(stepped) => stepped.request.iter().any(|request| request.is_for_staff()),

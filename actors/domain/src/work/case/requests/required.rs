@@ -4,7 +4,9 @@
 //! that leaves the case, or whose numbers are corrected.
 
 use crate::{
-    case::{Case, ExchangeState, Reply, amend::explained, check, decide::done, ledger::Entry},
+    case::{
+        Case, ExchangeState, InteragencyRequest, Reply, amend::explained, check, decide::done, ledger::Entry,
+    },
     catalogue::Dated,
     checked::Checked,
     entity::{Context, Decision, Refusal},
@@ -56,18 +58,28 @@ impl Case {
         }
     }
 
-    /// Returns true if a request outside the channels names this kind in its subject, and has got its answer.
+    /// Returns the requests outside the channels that name this kind in their subject, and are about today's parties.
+    fn letters_about(&self, kind: &DataKind) -> impl Iterator<Item = &InteragencyRequest> {
+        let names = [name_key(&kind.code), name_key(&kind.title.ru)];
+        self.requests().filter(move |one| {
+            one.internal.is_none()
+                && self.exchange_of(one.number).is_none()
+                && one.number > self.ledger().outdated_requests
+                && names.iter().any(|name| name_key(&one.subject).contains(name))
+        })
+    }
+
+    /// Returns true if a letter about this kind has got its answer.
     fn has_letter_about(&self, kind: &DataKind) -> bool {
-        self.requests().filter(|one| one.internal.is_none() && self.exchange_of(one.number).is_none()).any(
-            |one| {
-                let is_answered = one.answered_ms.is_some() && one.answer != Outcome::Withdrawn.name();
-                is_answered
-                    && one.number > self.ledger().outdated_requests
-                    && [&kind.code, &kind.title.ru]
-                        .iter()
-                        .any(|name| name_key(&one.subject).contains(&name_key(name)))
-            },
-        )
+        self.letters_about(kind)
+            .any(|one| one.answered_ms.is_some() && one.answer != Outcome::Withdrawn.name())
+    }
+
+    /// Returns true if the request has been sent, and has no answer yet. A letter counts only for one that no channel can take.
+    pub(crate) fn is_asking(&self, owed: &Owed<'_>) -> bool {
+        let is_open = |number| self.requests().any(|one| one.number == number && one.answered_ms.is_none());
+        self.exchanges().any(|one| one.kind == owed.kind.code && is_open(one.number))
+            || owed.obstacle.is_some() && self.letters_about(owed.kind).any(|one| one.answered_ms.is_none())
     }
 
     fn required_requests<'a>(&self, catalogue: Dated<'a>) -> Vec<Checked<Owed<'a>>> {

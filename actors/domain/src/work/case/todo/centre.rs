@@ -23,7 +23,7 @@ impl Case {
         tasks.extend(self.corrections(catalogue));
         if matches!(self.state(), State::Accepted | State::Interagency) {
             let owed = self.owed_requests(catalogue).into_iter();
-            tasks.extend(owed.filter(|owed| !self.is_asking(&owed.kind.code)).map(Task::Request));
+            tasks.extend(owed.filter(|owed| !self.is_asking(owed)).map(Task::Request));
         }
         if self.state() == State::Draft && !self.awaits_asked_papers(catalogue) {
             let offered = self.steps_on(self.route_ahead(catalogue));
@@ -83,7 +83,29 @@ impl Case {
         if self.needs_new_signature() {
             tasks.push(Task::SignAgain);
         }
+        if self.has_left_outdated() {
+            tasks.push(Task::Inform);
+        }
+        if self.is_result_lost() {
+            tasks.push(Task::Duplicate);
+        }
         tasks
+    }
+
+    /// Returns true if somebody decides, or has decided, by a signed application that does not state today's data.
+    fn has_left_outdated(&self) -> bool {
+        let has_left = self.is_at_authority()
+            || self.awaits_transfer() && self.is_set_under_way()
+            || self.has_result() && !self.state().is_over();
+        has_left
+            && self.has_only_outdated_signatures()
+            && !self.is_closed(Closable::SignAgain)
+            && !self.is_closed(Closable::Inform)
+    }
+
+    /// Returns true if the case has a result or a refusal whose paper nobody will bring.
+    pub(crate) fn is_result_lost(&self) -> bool {
+        self.is_result_away() && self.holder(Item::Result) != Some(Holder::Authority)
     }
 
     /// Returns the authority's reason for a return that no clerk has dealt with, until the set leaves again.
@@ -101,18 +123,12 @@ impl Case {
         matches!(self.sending(), Some((_, GroupState::Open | GroupState::Satisfied { .. })))
     }
 
-    /// Returns true if a request of this kind has been sent, and has no answer yet.
-    pub(super) fn is_asking(&self, kind: &str) -> bool {
-        let is_open = |number| self.requests().any(|one| one.number == number && one.answered_ms.is_none());
-        self.exchanges().any(|one| one.kind == kind && is_open(one.number))
-    }
-
     /// Returns true if the case cannot go on until somebody outside the centre has sent or answered a request.
     fn awaits_mandatory_requests(&self, catalogue: Dated<'_>) -> bool {
         self.state() == State::Accepted
             && self.route() != Route::Automatic
             && (!self.unsatisfied_groups(catalogue).is_empty()
-                || self.owed_requests(catalogue).iter().any(|owed| self.is_asking(&owed.kind.code)))
+                || self.owed_requests(catalogue).iter().any(|owed| self.is_asking(owed)))
     }
 
     /// Returns the tasks that move the case or its papers on. They do not depend on the catalogue.
@@ -128,6 +144,9 @@ impl Case {
             return tasks;
         }
         tasks.extend(self.waits_in_vain().then_some(Task::StopWaiting));
+        tasks.extend(
+            self.requests_to_applicant().filter(|one| self.has_document_since(one)).map(Task::Settle),
+        );
         match self.state() {
             State::Suspended if self.can_resume() => tasks.push(Task::Resume),
             State::Accepted => tasks.extend(self.passing_on()),
@@ -194,7 +213,7 @@ impl Case {
                 vec![storage_end, Task::HandOut]
             }
             Lifecycle::ReadyForIssue { .. } => {
-                let must_call = self.failed_invitation().is_some() && !self.is_closed(Closable::Call);
+                let must_call = self.missed_invitation().is_some() && !self.is_closed(Closable::Call);
                 must_call.then_some(Task::Call).into_iter().chain([Task::HandOut]).collect()
             }
             _ => vec![Task::Prepare],

@@ -2,7 +2,7 @@
 
 use super::Task;
 use crate::{
-    case::{Case, Reply, StepKind, check, decide::done, ledger::Entry},
+    case::{Case, Reply, amend::explained, check, decide::done, ledger::Entry},
     entity::{Context, Decision, Refusal},
     refusal::{CASE_LIMIT, CASE_TASK_UNKNOWN, refuse},
     validators::expect_text,
@@ -21,6 +21,7 @@ pub enum Closable {
     /// The paper that was signed already has the right data.
     SignAgain,
     Call,
+    Inform,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,6 +38,7 @@ impl Task<'_> {
             Self::Ask { .. } => Some(Closable::Ask),
             Self::SignAgain => Some(Closable::SignAgain),
             Self::Call => Some(Closable::Call),
+            Self::Inform => Some(Closable::Inform),
             _ => None,
         }
     }
@@ -44,17 +46,15 @@ impl Task<'_> {
 
 impl Case {
     /// Returns the record that would close the present task of this kind.
-    pub(crate) fn closing(&self, task: Closable) -> Closed {
+    pub fn closing(&self, task: Closable) -> Closed {
         let occasion = match task {
-            Closable::Correct => {
-                let returned =
-                    self.history().rfind(|record| record.step.kind() == StepKind::ReturnForCorrection);
-                returned.map_or(0, |record| record.number)
-            }
+            Closable::Correct => self.last_return().map_or(0, |record| record.number),
             // Whoever joins later is asked anew.
             Closable::Ask => self.parties().iter().map(|party| party.id).max().unwrap_or(0),
-            Closable::SignAgain => u32::try_from(self.ledger().former_bases.len()).unwrap_or(u32::MAX),
-            Closable::Call => self.failed_invitation().map_or(0, |notice| notice.number),
+            Closable::SignAgain | Closable::Inform => {
+                u32::try_from(self.ledger().former_bases.len()).unwrap_or(u32::MAX)
+            }
+            Closable::Call => self.missed_invitation().unwrap_or(0),
         };
         Closed { task, occasion }
     }
@@ -66,13 +66,20 @@ impl Case {
 
     pub(crate) fn close_task(
         &self,
-        task: Closable,
+        (task, seen): (Closable, Option<u32>),
         note: &str,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         expect_text("note", "Пояснение", note, check::LINE_MAX)?;
         if !self.todo(context.dated()).iter().any(|open| open.closable() == Some(task)) {
             return Err(refuse(CASE_TASK_UNKNOWN));
+        }
+        if seen.is_some_and(|seen| seen != self.closing(task).occasion) {
+            return Err(explained(
+                CASE_TASK_UNKNOWN,
+                "Пока страница была открыта, дело изменилось. Обновите её и прочтите задачу заново",
+                "The case has changed, so this is another task: read it again",
+            ));
         }
         if self.ledger().closed.len() >= CLOSED_MAX {
             return Err(refuse(CASE_LIMIT).with("tasks", format!("at most {CLOSED_MAX}")));

@@ -55,6 +55,12 @@ pub enum Task<'a> {
     },
     /// Have the application signed again, because its data has changed since.
     SignAgain,
+    /// Tell the authority, or check its decision, because the data has changed since the signed application left.
+    Inform,
+    /// Get another copy of a result that is lost.
+    Duplicate,
+    /// Record the applicant's answer to this request, if the document that has come since is enough.
+    Settle(&'a InteragencyRequest),
     /// Send a request that the service's rules require.
     Request(Owed<'a>),
     /// End the draft with this step.
@@ -94,9 +100,9 @@ pub enum Task<'a> {
     },
     /// A document has come since the applicant was asked for something. Nobody has said yet whether it is enough.
     Provided,
-    /// Ask the office what the correction of a returned case needs.
+    /// Ask the office what a returned or blocked case needs. There is no reason if it was written for the centre alone.
     Enquire {
-        reason: &'a str,
+        reason: Option<&'a str>,
     },
     ComeToSign,
     Pay(u64),
@@ -133,6 +139,9 @@ impl Task<'_> {
             | Self::Correct { .. }
             | Self::Ask { .. }
             | Self::SignAgain
+            | Self::Inform
+            | Self::Duplicate
+            | Self::Settle(_)
             | Self::Request(_)
             | Self::Accept(_)
             | Self::SendOn(_)
@@ -191,6 +200,11 @@ impl Case {
         if self.is_blocked() {
             // A blocked case allows nothing but the return of its papers.
             tasks.retain(|task| matches!(task, Task::Return(_)) || task.owner() == Owner::Applicant);
+            for task in &mut tasks {
+                if matches!(task, Task::Collect(papers) if papers.contains(&Item::Result)) {
+                    *task = Task::Enquire { reason: None };
+                }
+            }
             tasks.push(Task::Unblock);
         }
         tasks

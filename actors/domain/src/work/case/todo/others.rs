@@ -3,29 +3,37 @@
 use super::Task;
 use crate::{
     case::{
-        Addressee, Case, FeeStatus, GroupState, Lifecycle, State,
+        Addressee, Case, Event, FeeStatus, GroupState, InteragencyRequest, Lifecycle, State, StepKind,
+        StepRecord,
         handover::SET_KIND,
         inbox::ReviewResult,
         ledger::{
-            Topic,
+            Entry, Topic,
             custody::{Holder, Item},
         },
+        set::{Medium, Missing},
     },
-    catalogue::{Dated, GroupSpec},
+    catalogue::{Dated, DocumentKind, GroupSpec, Route, Service},
+    entity::Context,
+    level,
 };
 
 impl Case {
     pub(super) fn applicants_tasks<'a>(&'a self, catalogue: Dated<'a>) -> Vec<Task<'a>> {
         let mut tasks = Vec::new();
-        let missing = self.service(catalogue).map(|service| self.owed_documents(service)).unwrap_or_default();
+        let missing = self.service(catalogue).map(|service| self.to_bring(service)).unwrap_or_default();
         tasks.extend((!missing.is_empty()).then_some(Task::Bring(missing)));
         tasks.extend(self.asked_of_applicant());
-        tasks.extend(self.uncorrected_return().map(|reason| Task::Enquire { reason }));
+        if let Some(reason) = self.uncorrected_return() {
+            let is_shown =
+                self.last_return().is_some_and(|record| record.number == self.ledger().shown_return);
+            tasks.push(Task::Enquire { reason: is_shown.then_some(reason) });
+        }
         tasks.extend(self.needs_new_signature().then_some(Task::ComeToSign));
         let balance = self.balance(catalogue);
         let is_unpaid =
             self.fee(catalogue).is_some_and(|fee| fee.status == FeeStatus::Due) && balance.unpaid > 0;
-        if is_unpaid && self.is_open() && self.state() != State::ReadyForIssue {
+        if is_unpaid && self.is_open() && !matches!(self.state(), State::Refused | State::ReadyForIssue) {
             tasks.push(Task::Pay(balance.unpaid));
         }
         let papers = self.to_collect();
@@ -34,6 +42,19 @@ impl Case {
             tasks.push(Task::Reclaim(balance.refundable));
         }
         tasks
+    }
+
+    pub(super) fn last_return(&self) -> Option<&StepRecord> {
+        self.history().rfind(|record| record.step.kind() == StepKind::ReturnForCorrection)
+    }
+
+    /// Returns the entry that shows the applicant the reason of a return, if the change to `after` records one.
+    pub(crate) fn return_shown(&self, after: &Self, context: &Context<'_>) -> Option<Event> {
+        if after.root.steps_last == self.root.steps_last || !level::allows(context.level, level::TASKS) {
+            return None;
+        }
+        let returned = after.last_return().filter(|record| record.number > self.root.steps_last)?;
+        Some(Entry::ReturnShown(returned.number).into())
     }
 
     /// Returns what a review, a suspension or a request has asked of the applicant.
@@ -51,19 +72,47 @@ impl Case {
             let what = self.note(Topic::Needed).unwrap_or_default();
             tasks.extend((!has_brought).then_some(Task::Provide { what, until: suspension.until }));
         }
-        for request in self.requests().filter(|_| self.is_open()) {
-            let Some(internal) = request.open_internal().filter(|one| one.addressee == Addressee::Applicant)
-            else {
-                continue;
-            };
-            if self.documents().any(|one| one.added_ms > request.sent_ms) {
+        for request in self.requests_to_applicant() {
+            if self.has_document_since(request) {
                 has_brought = true;
             } else {
-                tasks.push(Task::Provide { what: &request.subject, until: Some(internal.due) });
+                let until = request.open_internal().map(|internal| internal.due);
+                tasks.push(Task::Provide { what: &request.subject, until });
             }
         }
         tasks.extend(has_brought.then_some(Task::Provided));
         tasks
+    }
+
+    /// Returns the requests that the applicant has yet to answer, while an answer can be recorded.
+    pub(super) fn requests_to_applicant(&self) -> impl Iterator<Item = &InteragencyRequest> {
+        let takes_answers = matches!(self.state(), State::Interagency | State::Suspended);
+        self.requests().filter(move |request| {
+            takes_answers && request.open_internal().is_some_and(|one| one.addressee == Addressee::Applicant)
+        })
+    }
+
+    pub(super) fn has_document_since(&self, request: &InteragencyRequest) -> bool {
+        self.documents().any(|one| one.added_ms > request.sent_ms)
+    }
+
+    /// Returns the required documents that the case lacks, and those whose originals have gone back before the set has left.
+    fn to_bring<'a>(&self, service: &'a Service) -> Vec<&'a DocumentKind> {
+        let mut missing = self.owed_documents(service);
+        let gone = self.papers().filter(|(_, holder)| matches!(holder, Holder::Recipient | Holder::Lost));
+        let gone = Vec::from_iter(gone.filter_map(|(item, _)| Some(&self.document_of(item)?.kind)));
+        if gone.is_empty() || !self.is_correctable() || self.route() == Route::Centre {
+            return missing;
+        }
+        for gap in self.set(service, Medium::Paper).gaps {
+            if gap.lack != Missing::Scan
+                && gone.contains(&&gap.kind)
+                && missing.iter().all(|one| one.code != gap.kind)
+            {
+                missing.extend(service.document(&gap.kind));
+            }
+        }
+        missing
     }
 
     /// Returns true while an electronic application waits for the documents that its review has asked for.
@@ -110,7 +159,9 @@ impl Case {
         }
         tasks.extend((self.state() == State::AtAuthority).then_some(Task::Consider));
         tasks.extend(self.awaits_authoritys_issue().then_some(Task::Issue));
-        tasks.extend(self.to_send_back().map(Task::SendBack));
+        // A lost result may be scanned when its duplicate comes, but the authority does not know that it is wanted.
+        let is_only_lost = |papers: &Vec<Item>| papers[..] == [Item::Result] && self.is_result_lost();
+        tasks.extend(self.to_send_back().filter(|papers| !is_only_lost(papers)).map(Task::SendBack));
         tasks
     }
 

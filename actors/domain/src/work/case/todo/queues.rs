@@ -65,9 +65,8 @@ impl Queue {
     pub const fn may_have(self, state: State) -> bool {
         match self {
             Self::Inbox | Self::Accept => matches!(state, State::Draft),
-            Self::Correct | Self::Decide => {
-                matches!(state, State::Accepted | State::Interagency | State::Suspended)
-            }
+            Self::Correct => !matches!(state, State::Draft) && !state.is_over(),
+            Self::Decide => matches!(state, State::Accepted | State::Interagency | State::Suspended),
             Self::Prepare => matches!(state, State::ResultReceived | State::Refused),
             Self::Call | Self::EndStorage => matches!(state, State::ReadyForIssue),
             Self::Send | Self::Dispute | Self::Return => true,
@@ -116,7 +115,10 @@ impl Case {
     pub fn queues(&self) -> Vec<Queue> {
         let mut queues = Vec::from_iter(self.needs_disputed_payment().then_some(Queue::Dispute));
         queues.extend(self.owes_papers().then_some(Queue::Return));
-        if self.state() == State::ReadyForIssue && self.root.marks.storage_over_ms.is_some() {
+        if self.state() == State::ReadyForIssue
+            && self.root.marks.storage_over_ms.is_some()
+            && !self.is_result_lost()
+        {
             queues.push(Queue::EndStorage);
         }
         if self.state().is_over() || self.is_blocked() || self.root.opened.is_none() {
@@ -130,7 +132,7 @@ impl Case {
         } else {
             queues.extend(self.onward_tasks().iter().find_map(|task| match task {
                 Task::Send | Task::SendOn(_) | Task::Forward(_) => Some(Queue::Send),
-                Task::Decide | Task::Resume | Task::StopWaiting => Some(Queue::Decide),
+                Task::Decide | Task::Resume | Task::Settle(_) | Task::StopWaiting => Some(Queue::Decide),
                 Task::Prepare => Some(Queue::Prepare),
                 Task::Call => Some(Queue::Call),
                 _ => None,

@@ -5,8 +5,8 @@ use okno_client::v1::{self, CaseState, PaperHolder};
 use okno_e2e::pages::Form;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What an application states: its parties without their contacts, and its answers.
-type Stated = (Vec<v1::Applicant>, String);
+/// What an application states: its parties and its answers, both without the parties' contacts.
+type Stated = (Vec<v1::Applicant>, serde_json::Value);
 
 #[derive(Default)]
 pub struct Duties {
@@ -16,6 +16,44 @@ pub struct Duties {
     signed: BTreeMap<String, Stated>,
     /// The cases that the authority has returned, and in which nobody has corrected anything since.
     uncorrected: BTreeSet<String>,
+    /// The telephones that corrections have replaced in each case before its result was ready, by their last ten digits.
+    former_phones: BTreeMap<String, BTreeSet<String>>,
+}
+
+impl Duties {
+    /// Returns true if an invitation to collect a case's result goes to a telephone that a correction has replaced.
+    pub fn invites_former_phone(&self, case: &str, notice: &serde_json::Value) -> bool {
+        let to = last_digits(notice["to"].as_str().unwrap_or_default());
+        notice["occasion"] == "ready"
+            && self.former_phones.get(case).is_some_and(|former| former.contains(&to))
+    }
+
+    fn note_phones(&mut self, old: &v1::Case, case: &v1::Case) {
+        let (before, now) = (phones(old), phones(case));
+        let former = self.former_phones.entry(case.case_id.clone()).or_default();
+        // A party that leaves takes its number along, and a removed number replaces nothing.
+        let ids = |case: &v1::Case| Vec::from_iter(case.parties.iter().map(|party| party.party_id));
+        if ids(old) == ids(case) && matches!(case.state(), CaseState::Accepted | CaseState::AtAuthority) {
+            let replaced = before.iter().zip(&now).filter(|(old, new)| !old.is_empty() && !new.is_empty());
+            former.extend(replaced.map(|(old, _)| old.clone()));
+        }
+        former.retain(|phone| !now.contains(phone));
+    }
+}
+
+fn last_digits(phone: &str) -> String {
+    let digits = String::from_iter(phone.chars().filter(char::is_ascii_digit));
+    digits[digits.len().saturating_sub(10)..].to_owned()
+}
+
+pub fn phones(case: &v1::Case) -> Vec<String> {
+    let phone = |party: &v1::Applicant| match &party.kind {
+        Some(v1::applicant::Kind::Person(v1::Person { contact: Some(contact), .. })) => {
+            last_digits(&contact.phone)
+        }
+        _ => String::new(),
+    };
+    case.applicants.iter().map(phone).collect()
 }
 
 fn applications(case: &v1::Case) -> usize {
@@ -30,6 +68,11 @@ async fn stated(centre: &Centre, case: &v1::Case) -> Option<Stated> {
     let request = v1::GetAnswersRequest { read: None, case_id: case.case_id.clone() };
     // A blocked case shows no answers, and goes nowhere.
     let answers = centre.officer().call(request).await.ok()?.answers_json;
+    let mut answers: serde_json::Value = serde_json::from_str(&answers).unwrap_or_default();
+    if let Some(fields) = answers.as_object_mut() {
+        // The shipped services repeat the applicant's telephone under this name.
+        fields.remove("phone");
+    }
     let mut parties = case.applicants.clone();
     for party in &mut parties {
         if let Some(v1::applicant::Kind::Person(person)) = &mut party.kind {
@@ -55,6 +98,7 @@ impl Walk {
             if old == *case && !is_own_form {
                 continue;
             }
+            duties.note_phones(&old, case);
             let is_corrected = ["/tasks/correct", "/application", "/applicants", "/documents"]
                 .iter()
                 .any(|end| path.ends_with(end));

@@ -184,7 +184,10 @@ impl Walk {
 
     pub async fn read_notices(&mut self, centre: &mut Centre) {
         for notice in centre.notices().await {
-            let text = String::from_utf8_lossy(&notice.body);
+            let mut text = String::from_utf8_lossy(&notice.body).into_owned();
+            if let Some(plant) = centre.planted {
+                plant.corrupt_notice(&mut text);
+            }
             let fields: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
             if let Some(code) =
                 fields["facts"]["code"].as_str().filter(|_| fields["occasion"] == "booking-code")
@@ -193,7 +196,11 @@ impl Walk {
             }
             *centre.coverage.comparisons.entry("notices").or_default() += 1;
             let case = self.cases.iter().find(|case| notice.case.contains(&case.case_id));
+            let is_astray = case.is_some_and(|case| self.duties.invites_former_phone(&case.case_id, &fields));
             self.disclosed("notice", "", &text, case).into_iter().for_each(|broken| self.fail(broken));
+            if is_astray {
+                self.fail("an invitation goes to a telephone that was corrected");
+            }
         }
     }
 
