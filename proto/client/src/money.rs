@@ -5,6 +5,11 @@ pub fn roubles(kopecks: i64) -> String {
     format!("{}\u{A0}руб.", okno_text::written_sum(kopecks))
 }
 
+/// Formats kopecks for an English text: 130,000 becomes `1 300.00 RUB`.
+pub fn roubles_in_english(kopecks: i64) -> String {
+    format!("{}\u{A0}RUB", okno_text::written_sum(kopecks).replace(',', "."))
+}
+
 #[cfg(test)]
 mod tests {
     #[test]

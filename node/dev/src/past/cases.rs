@@ -11,17 +11,18 @@ use anyhow::{Context, Result, anyhow, ensure};
 use okno_application::{Answers, documents::APPLICATION, rules};
 use okno_domain::{
     case::{
-        AnswerNotes, Case, Command, DocumentForm, DocumentHandling, FeeRecord, FormAnswers, Opening, Step,
-        amend,
+        Addressee, AnswerNotes, Case, Command, DocumentForm, DocumentHandling, FeeRecord, FormAnswers,
+        Opening, Step, amend,
         authority::AuthorityAction,
         complex,
         ledger::{
             self,
+            custody::{Holder, Item},
             rehearsal::{self, Cases as _},
         },
         notices::Addresses,
     },
-    catalogue::Service,
+    catalogue::{Service, Term},
     entity::Principal,
     exchange::Content,
     ids, kinds,
@@ -213,6 +214,16 @@ impl Cases {
                 return own.give(stage, ledger::Command::Step { step, ticks: None, needed }.into());
             }
             Act::BringFurtherPaper => return own.give(stage, document("consent", DocumentHandling::Taken)),
+            Act::LoseResult => {
+                let (items, note) = (vec![Item::Result], "результата нет на его полке".into());
+                let lost = ledger::Command::Move { items, to: Holder::Lost, note, seen: None, twin: 0 };
+                return own.give(stage, lost.into());
+            }
+            Act::AskApplicant => Step::RequestInternal {
+                addressee: Addressee::Applicant,
+                subject: "согласие супруга".into(),
+                term: Term::working(3),
+            },
             Act::Rate => return own.rate(stage),
             Act::Accept => Step::Accept,
             Act::Request => Step::RequestInteragency {
@@ -267,7 +278,16 @@ impl Planned {
 
     fn correct(&self, stage: &mut Stage, person: Person, reason: &str) -> Result<()> {
         let (applicants, reason) = (vec![Applicant::Person(person).into()], reason.to_owned());
-        self.give(stage, Command::CorrectApplicants { applicants, reason, refilled: None, ids: Vec::new() })
+        self.give(
+            stage,
+            Command::CorrectApplicants {
+                applicants,
+                reason,
+                refilled: None,
+                ids: Vec::new(),
+                clears_contacts: false,
+            },
+        )
     }
 
     fn wait_for(&self, stage: &mut Stage, first: &str) -> Result<()> {

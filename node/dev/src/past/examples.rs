@@ -19,7 +19,7 @@ const UNCOLLECTED: &[Act] = &[
 type Example = (&'static str, Demand, &'static [Act], &'static [Act]);
 
 #[rustfmt::skip]
-const AT_THE_DESK: [Example; 30] = [
+const AT_THE_DESK: [Example; 33] = [
     ("Черновикова Дарья Примеровна", ABROAD, &[], &[TakeDocuments]),
     ("Путаницын Олег Примерович", INN, &[], &[TakeDocuments, ReplaceApplicant]),
     ("Бездатова Нина Вымысловна", ABROAD, &[ClearBirthDate], ACCEPTED),
@@ -40,6 +40,9 @@ const AT_THE_DESK: [Example; 30] = [
     ("Согласнова Ева Образцовна", RIGHTS, SENT, &[Wait, Suspend, Wait, BringFurtherPaper]),
     ("Цепочкин Яков Вымыслович", RIGHTS, ACCEPTED, &[OrderExtract, Wait, Send, Wait, Wait, Refusal, Prepare]),
     ("Заречная Майя Примеровна", INN, SENT, &[ChooseOtherCentre, Wait, Wait, Result]),
+    ("Опоздалов Ян Примерович", INN, SENT, &[Wait, CorrectPassport]),
+    ("Ответова Нелли Вымысловна", RIGHTS, ACCEPTED, &[AskApplicant, Wait, BringFurtherPaper]),
+    ("Потеряева Зинаида Образцовна", INN, SENT, &[Wait, Wait, Result, Prepare, LoseResult]),
     ("Досылкин Матвей Вымыслович", RIGHTS, SENT, &[Wait, BringFurtherPaper]),
     ("Пробников Денис Примерович", ABROAD, SENT, &[Wait, Confirm, Wait, Wait, Result]),
     ("Отказнов Илья Примерович", INN, SENT, &[Wait, Wait, Refusal]),

@@ -185,7 +185,7 @@ impl Centres {
             service: demand.service.into(),
             category: String::new(),
             slot_ms,
-            reference: format!("{} {}", visitor.name, visitor.phone()),
+            reference: format!("{}, {}", visitor.name, visitor.phone()),
         };
         let Reply::Booking(booked) =
             stage.give::<Queue>(&employee(fixtures::CALL_OPERATOR), STORY_OFFICE, book)?

@@ -69,6 +69,8 @@ pub enum Act {
     /// The case joins the complex request of the case with this handle, and waits for its result.
     WaitFor(usize),
     Request,
+    /// A clerk asks the applicant for a further paper.
+    AskApplicant,
     /// The case goes on today's register, which `crate::office` makes once the nodes can print it.
     AwaitCourier,
     Send,
@@ -80,6 +82,7 @@ pub enum Act {
     Result,
     Refusal,
     Prepare,
+    LoseResult,
     /// The applicant comes today. The rest of the plan follows the hand-out.
     Collect,
     Rate,

@@ -19,12 +19,13 @@ use std::collections::BTreeSet;
 ///
 /// Two kinds are absent. No shipped service has `SignDecision`. `Request` needs a module, which the running demo installs.
 #[rustfmt::skip]
-const TASKS: [(&str, &str); 27] = [
+const TASKS: [(&str, &str); 30] = [
     ("Dispute", "Двойников"), ("CheckAnswers", "Путаницына"), ("Correct", "Опечаткина"), ("Ask", "Бездатова"),
     ("SignAgain", "Поправкин"), ("Accept", "Черновикова"), ("SendOn", "Досылкин"), ("Resume", "Согласнова"),
     ("StopWaiting", "Цепочкин"), ("Send", "Макетов"), ("Decide", "Должников"), ("Forward", "Заречная"),
     ("Prepare", "Пробников"), ("Call", "Условнова"), ("EndStorage", "Залежалов"), ("HandOut", "Придумов"),
     ("Return", "Передумкина"), ("Archive", "Фантазёров"), ("MoveMoney", "Ошибкин"),
+    ("Inform", "Опоздалов"), ("Settle", "Ответова"), ("Duplicate", "Потеряева"),
     ("Bring", "Выдумкин"), ("Provide", "Эскизова"), ("Provided", "Согласнова"), ("Enquire", "Опечаткина"),
     ("ComeToSign", "Поправкин"), ("Pay", "Сказкина"), ("Collect", "Придумов"), ("Reclaim", "Передумкина"),
 ];

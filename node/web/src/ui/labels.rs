@@ -119,8 +119,11 @@ pub fn notices(l: Language, active: &[Notice]) -> Html {
 
 /// Formats a sum in kopecks, such as `1 500,00 руб.` or `1 500.00 RUB`.
 pub fn roubles(l: Language, kopecks: impl TryInto<i64>) -> String {
-    let russian = okno_client::money::roubles(kopecks.try_into().unwrap_or(i64::MAX));
-    if l == Language::English { russian.replace(',', ".").replace("руб.", "RUB") } else { russian }
+    let kopecks = kopecks.try_into().unwrap_or(i64::MAX);
+    match l {
+        Language::Russian => okno_client::money::roubles(kopecks),
+        Language::English => okno_client::money::roubles_in_english(kopecks),
+    }
 }
 
 /// Lists the names of the documents that a case lacks.

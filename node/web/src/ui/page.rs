@@ -131,11 +131,6 @@ fn staff_body(signed: &SignedIn, content: Html) -> Html {
                 a.brand href="/" { (l.t("Окно", "Okno")) }
                 nav aria-label=(l.t("Разделы", "Sections")) {
                     @if working { (menu::links(l, signed.role(), path)) }
-                    @if officer {
-                        a href="/tasks" aria-current=[at_tasks.then_some("page")] data-unless-empty[!at_tasks] hidden[!at_tasks && crate::ui::is_blank(&tasks)] {
-                            (l.t("Расхождения", "Tasks")) " " span #task-count { (tasks) }
-                        }
-                    }
                     // The list of cases has this search in its own heading.
                     @if working && signed.is_among(crate::roles::CASE_READERS) && path != "/cases" {
                         @let label = l.t("Найти дело: фамилия или номер", "Find a case: a name or a number");
@@ -151,6 +146,13 @@ fn staff_body(signed: &SignedIn, content: Html) -> Html {
                 }
             }
             section #line aria-label=(l.t("Связь офиса с центром", "The office's line")) { (line.markup) }
+            @if officer {
+                nav #conflicts.unprinted aria-label=(l.t("После работы без связи", "After offline work")) {
+                    a href="/tasks" aria-current=[at_tasks.then_some("page")] data-unless-empty[!at_tasks] hidden[!at_tasks && crate::ui::is_blank(&tasks)] {
+                        (l.t("Расхождения", "Tasks")) " " span #task-count { (tasks) }
+                    }
+                }
+            }
             p #line-said.unseen role="status" { (line.announcement) }
             div #notices aria-live="polite" {}
             @if officer { section #strip aria-label=(l.t("Очередь", "Queue")) {} }

@@ -22,8 +22,15 @@ fn about(russian: &str, english: &str, subject: &str) -> Text {
     text(format!("{russian} {subject}"), format!("{english} {subject}"))
 }
 
-fn roubles(kopecks: u64) -> String {
-    money::roubles(i64::try_from(kopecks).unwrap_or(i64::MAX))
+fn roubles(kopecks: u64) -> Text {
+    let kopecks = i64::try_from(kopecks).unwrap_or(i64::MAX);
+    text(money::roubles(kopecks), money::roubles_in_english(kopecks))
+}
+
+/// Returns a sentence that ends with a sum.
+fn with_sum(russian: &str, english: &str, kopecks: u64) -> Text {
+    let sum = roubles(kopecks);
+    text(format!("{russian} {}", sum.ru), format!("{english} {}", sum.en))
 }
 
 fn kinds(russian: &str, english: &str, kinds: &[&DocumentKind]) -> Text {
@@ -172,8 +179,8 @@ pub(super) fn sentence(case: &Case, task: &Task<'_>, catalogue: Dated<'_>) -> Te
         Task::MoveMoney(kopecks) => {
             let sum = roubles(*kopecks);
             text(
-                format!("Плательщик может вернуть {sum} Или перенесите оплату в верную услугу"),
-                format!("The payer can reclaim {sum} Or move the payment to the right service"),
+                format!("Плательщик может вернуть {} Или перенесите оплату в верную услугу", sum.ru),
+                format!("The payer can reclaim {}. Or move the payment to the right service", sum.en),
             )
         }
         Task::Bring(missing) => kinds("Не хватает документов:", "Documents are missing:", missing),
@@ -194,12 +201,10 @@ pub(super) fn sentence(case: &Case, task: &Task<'_>, catalogue: Dated<'_>) -> Te
             text("Заявитель должен подписать новое заявление", "The applicant must sign the new application")
         }
         Task::Pay(kopecks) => {
-            about("Заявителю осталось заплатить", "The applicant has yet to pay", &roubles(*kopecks))
+            with_sum("Заявителю осталось заплатить", "The applicant has yet to pay", *kopecks)
         }
         Task::Collect(items) => papers("Заявитель может забрать:", "The applicant can collect:", items),
-        Task::Reclaim(kopecks) => {
-            about("Плательщик может вернуть", "The payer can reclaim", &roubles(*kopecks))
-        }
+        Task::Reclaim(kopecks) => with_sum("Плательщик может вернуть", "The payer can reclaim", *kopecks),
         Task::Answer(request) => {
             about("Ждём ответа на запрос:", "A request awaits its answer:", &request.subject)
         }
@@ -271,10 +276,10 @@ pub(super) fn advice(case: &Case, task: &Task<'_>, catalogue: Dated<'_>) -> Opti
             format!("Сведения в заявлении исправлены. Зайдите в офис{until}, чтобы подписать его заново."),
             format!("Your application was corrected. Visit the office{by} to sign it again."),
         ),
-        Task::Pay(kopecks) => about(
+        Task::Pay(kopecks) => with_sum(
             "По нашим сведениям, осталось заплатить",
             "By our records, the sum still due is",
-            &roubles(*kopecks),
+            *kopecks,
         ),
         Task::Collect(items) if items.contains(&Item::Result) => text(
             "Приходите в офис. Возьмите расписку и паспорт. Если паспорта нет, возьмите документ, который его заменяет.",
@@ -286,10 +291,10 @@ pub(super) fn advice(case: &Case, task: &Task<'_>, catalogue: Dated<'_>) -> Opti
             items,
             catalogue,
         ),
-        Task::Reclaim(kopecks) => about(
+        Task::Reclaim(kopecks) => with_sum(
             "В офисе можно подать заявление о возврате",
             "At the office you may apply for a refund of",
-            &roubles(*kopecks),
+            *kopecks,
         ),
         _ => return None,
     })

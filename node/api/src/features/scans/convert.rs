@@ -81,7 +81,7 @@ pub(crate) fn describe(what: ChangeKind, scan: &Scan, language: Language) -> Eve
         ChangeKind::Pages => (
             "scanned",
             format!("Скан документа № {number}: страниц — {pages}"),
-            format!("scan of document {number}: {pages} pages"),
+            format!("scan of document {number}, pages: {pages}"),
         ),
         ChangeKind::Composed => (
             "scan_composed",

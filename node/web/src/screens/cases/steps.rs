@@ -136,6 +136,7 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue, more: 
                 None if case.waiting => {},
                 // A node of a release lists no tasks.
                 None if tasks::of(case).is_empty() && !steps.is_empty() => {},
+                None if awaited.is_some() => p { (l.t("Дело ждёт других. Когда дождётесь, отметьте это.", "The case waits for others. Record it here once they have acted.")) },
                 None => p { (l.t("Сейчас делать ничего не нужно.", "There is nothing to do now.")) },
             }
             @if let Some(direct) = &direct { a #send-directly.button href=(direct.path) { (direct.label) } }

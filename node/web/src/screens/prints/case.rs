@@ -230,7 +230,7 @@ async fn discard(signed: SignedIn, Path(id): Path<String>, posted: Posted) -> Pa
         discard_reason: Some(posted.required(signed.l, "discard_reason")?),
     };
     signed.call(request).await.map_err(PageError::placed)?;
-    Ok(Redirect::to(&format!("/cases/{id}#prints")))
+    Ok(page::saved(&format!("/cases/{id}#prints")))
 }
 
 #[derive(Debug, Deserialize, Default)]
@@ -285,5 +285,5 @@ async fn signed(Path(id): Path<String>, form: UploadForm) -> PageResult {
             })
             .await?;
     }
-    Ok(Redirect::to(&format!("/cases/{id}")).into_response())
+    Ok(page::saved(&format!("/cases/{id}")).into_response())
 }

@@ -130,7 +130,7 @@ async fn show(
         @if !query.lost.is_empty() && case.state() == CaseState::Draft {
             (note(l, false, l.t("Скан из приёма не удалось приложить: он слишком велик или загружен больше недели назад. Дело открыто, но ещё не принято. Загрузите скан заново и примите документы на странице дела.", "The reception's scan could not be attached: it is too large, or was uploaded more than a week ago. The case is opened and not accepted yet. Upload the scan again and accept the case on its page.")))
         }
-        @if scan.fixed { p { (l.t("Дело пошло дальше с этим сканом: его страницы больше не меняются.", "The case has gone on with this scan: its pages change no more.")) } }
+        @if scan.fixed { p { (l.t("Дело пошло дальше с этим сканом: отдельные страницы в нём изменить нельзя.", "The case has gone on with this scan, so its single pages cannot be changed.")) } }
         @if scan.fixed && document.added_by.as_ref().is_some_and(|by| by.kind == "operator") && case.obligations.as_ref().is_some_and(|owed| owed.correctable) && signed.has_level(crate::visit::TASKS_LEVEL) {
             details #discard.panel {
                 summary { (l.t("Заменить скан", "Replace the scan")) }
