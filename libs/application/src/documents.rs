@@ -1,6 +1,8 @@
 //! The kinds of document that services share. The reception knows what to cite for them, so they have the same code everywhere.
 
 pub const APPLICATION: &str = "application";
+/// The codes under which the shipped services list the paper that their applicants sign. A region's own service uses the first.
+pub const APPLICATIONS: [&str; 4] = [APPLICATION, "request", "p21001", "questionnaire"];
 pub const PASSPORT: &str = "passport";
 /// The kind of a result that the authority sent back. Every service knows it.
 pub const RESULT: &str = "result";

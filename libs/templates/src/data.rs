@@ -183,6 +183,8 @@ pub struct Document {
     pub sheets: u32,
     /// The date and time at which the document was added, if that was after the case's acceptance.
     pub added_at: String,
+    /// The employee who took the document, if that was after the case's acceptance.
+    pub added_by: String,
     /// True if the applicant only showed the document and took it back.
     pub returned: bool,
     /// True for the application itself, which is no attachment.

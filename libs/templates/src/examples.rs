@@ -155,6 +155,7 @@ pub fn case(form: Form) -> Case {
         form: form.into(),
         sheets,
         added_at: String::new(),
+        added_by: String::new(),
         returned: false,
     };
     let refused = form == Form::Refusal;

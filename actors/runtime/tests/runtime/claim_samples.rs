@@ -37,8 +37,16 @@ pub fn records() -> Vec<Record> {
         });
     let decided = Decided { step: 3, documents: vec![2, 4] };
     let former = FormerBasis { basis: [4; 16], last_print: 2, last_document: 1 };
-    let closed = [Closable::Correct, Closable::Ask, Closable::SignAgain, Closable::Call, Closable::Inform]
-        .map(|task| Closed { task, occasion: 3 });
+    let closed = [
+        Closable::Correct,
+        Closable::Ask,
+        Closable::SignAgain,
+        Closable::Call,
+        Closable::Inform,
+        Closable::Loss,
+    ]
+    .map(|task| Closed { task, occasion: 3 });
+    let late_changes = case::basis::LateChanges { count: 2, is_open: true };
     let queued = Queued { office: "tikhaya".into(), queues: Queue::ALL.into() };
     let entries = [
         Entry::Claims(claims.to_vec()),
@@ -53,6 +61,7 @@ pub fn records() -> Vec<Record> {
         Entry::SignedDiscarded { print: 2, reason: "Чужое заявление".into() },
         Entry::AddressLost(2),
         Entry::ReturnShown(4),
+        Entry::ChangedLate(late_changes),
         Entry::TaskClosed { closed: closed[3], note: "Придёт завтра".into() },
         Entry::Moved(Move {
             items: vec![Item::Document(3)],
@@ -80,6 +89,7 @@ pub fn records() -> Vec<Record> {
         queued,
         lost_addresses: vec![2],
         shown_return: 4,
+        late_changes,
         money: okno_domain::case::ledger::money::Money {
             is_taken_from_other_payer: true,
             ..Default::default()

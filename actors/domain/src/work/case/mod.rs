@@ -489,6 +489,7 @@ impl Entity for Case {
                         | ledger::Entry::SignedDiscarded { .. }
                         | ledger::Entry::AddressLost(_)
                         | ledger::Entry::ReturnShown(_)
+                        | ledger::Entry::ChangedLate(_)
                 ) =>
             {
                 level::TASKS

@@ -295,8 +295,12 @@ async fn get_case(call: ReadCall, message: v1::GetCaseRequest) -> Result<v1::Get
             if let Some(ledger) = &mut whole.ledger {
                 let (others, scope) = (call.batch_beside(&case.value)?, call.scope()?);
                 ledger.disputes = call.disputes(&case.value, |one| scope.covers_case(one))?;
-                ledger.batch =
-                    others.iter().filter(|one| scope.covers_case(one)).map(convert::summary).collect();
+                let world = call.query.world();
+                let row = |one| v1::CaseSummary {
+                    obligations: obligations::obligations(one, call.dated(&world)),
+                    ..convert::summary(one)
+                };
+                ledger.batch = others.iter().filter(|one| scope.covers_case(one)).map(row).collect();
             }
             whole
         }

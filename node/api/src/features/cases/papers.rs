@@ -134,6 +134,9 @@ pub(crate) fn describe(entry: &Entry, language: Language) -> EventText {
                 Closable::Inform => {
                     ("Исправление после передачи учтено", "the late correction is dealt with")
                 }
+                Closable::Loss => {
+                    ("Об утрате оригинала сообщили заявителю", "the applicant was told of the lost original")
+                }
                 Closable::Call => ("Заявителю позвонили", "the applicant was called"),
             },
             note.clone(),
@@ -156,6 +159,13 @@ pub(crate) fn describe(entry: &Entry, language: Language) -> EventText {
                 "notices cannot reach the corrected telephone or address".into(),
                 [],
             );
+        }
+        Entry::ChangedLate(changes) => {
+            let (russian, english) = match changes.is_open {
+                true => ("Сведения дела отличаются от переданных", "the data differs from what was sent"),
+                false => ("Переданы исправленные сведения", "the corrected data was sent"),
+            };
+            return event_text("changed_late", language, russian.into(), english.into(), []);
         }
         Entry::ReturnShown(_) => {
             return event_text(

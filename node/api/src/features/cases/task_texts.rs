@@ -100,8 +100,8 @@ pub(super) fn sentence(case: &Case, task: &Task<'_>, catalogue: Dated<'_>) -> Te
             "The data was corrected after the signature. Print the application again, and have it signed",
         ),
         Task::Inform if case.has_result() => text(
-            "Сведения исправлены после подписи, а решение принято по прежнему заявлению. Сверьте результат с исправленными сведениями",
-            "The data was corrected after the signature, and the decision rests on the earlier application. Check the result against the corrected data",
+            "Решение принято по сведениям, которые потом исправили. Сверьте результат с исправленными сведениями",
+            "The decision rests on data that has been corrected. Check the result against the corrected data",
         ),
         Task::Inform => text(
             "Сведения исправлены, а в ведомство ушло прежнее заявление. Сообщите ведомству об исправлении",
@@ -111,6 +111,11 @@ pub(super) fn sentence(case: &Case, task: &Task<'_>, catalogue: Dated<'_>) -> Te
             "Получите дубликат взамен утраченного:",
             "Get a duplicate of what is lost:",
             &[Item::Result],
+        ),
+        Task::Loss(items) => papers(
+            "Сообщите заявителю об утрате и договоритесь о восстановлении:",
+            "Tell the applicant what is lost, and agree on its replacement:",
+            items,
         ),
         Task::Settle(request) => about(
             "После запроса к заявителю поступил документ. Если его достаточно, внесите ответ на запрос:",
@@ -179,7 +184,7 @@ pub(super) fn sentence(case: &Case, task: &Task<'_>, catalogue: Dated<'_>) -> Te
         Task::MoveMoney(kopecks) => {
             let sum = roubles(*kopecks);
             text(
-                format!("Плательщик может вернуть {} Или перенесите оплату в верную услугу", sum.ru),
+                format!("Плательщик может получить обратно {} Или перенесите оплату в верную услугу", sum.ru),
                 format!("The payer can reclaim {}. Or move the payment to the right service", sum.en),
             )
         }
@@ -204,7 +209,9 @@ pub(super) fn sentence(case: &Case, task: &Task<'_>, catalogue: Dated<'_>) -> Te
             with_sum("Заявителю осталось заплатить", "The applicant has yet to pay", *kopecks)
         }
         Task::Collect(items) => papers("Заявитель может забрать:", "The applicant can collect:", items),
-        Task::Reclaim(kopecks) => with_sum("Плательщик может вернуть", "The payer can reclaim", *kopecks),
+        Task::Reclaim(kopecks) => {
+            with_sum("Плательщик может получить обратно", "The payer can reclaim", *kopecks)
+        }
         Task::Answer(request) => {
             about("Ждём ответа на запрос:", "A request awaits its answer:", &request.subject)
         }

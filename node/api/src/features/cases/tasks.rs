@@ -28,6 +28,7 @@ const fn kind(task: &Task<'_>) -> Kind {
         Task::Inform => Kind::Inform,
         Task::Duplicate => Kind::Duplicate,
         Task::Settle(_) => Kind::Settle,
+        Task::Loss(_) => Kind::Loss,
         Task::Request(_) => Kind::Request,
         Task::Accept(_) => Kind::Accept,
         Task::SendOn(_) => Kind::SendOn,
@@ -96,7 +97,11 @@ fn step(case: &Case, task: &Task<'_>) -> Option<StepKind> {
 /// Returns a task without its sentences, which may quote what people have typed. It is enough for a row of a list.
 pub(crate) fn brief(case: &Case, task: &Task<'_>) -> v1::CaseTask {
     let papers: &[Item] = match task {
-        Task::SendOn(items) | Task::Return(items) | Task::Collect(items) | Task::SendBack(items) => items,
+        Task::SendOn(items)
+        | Task::Loss(items)
+        | Task::Return(items)
+        | Task::Collect(items)
+        | Task::SendBack(items) => items,
         Task::Duplicate => &[Item::Result],
         _ => &[],
     };
@@ -154,6 +159,7 @@ pub(super) async fn close(
         Kind::SignAgain => Closable::SignAgain,
         Kind::Call => Closable::Call,
         Kind::Inform => Closable::Inform,
+        Kind::Loss => Closable::Loss,
         _ => {
             return Err(Failure::field(
                 "kind",

@@ -97,6 +97,22 @@ impl Call {
         Ok(None)
     }
 
+    /// Returns the digest of the payment slip that asks for what is due today, if one was printed.
+    async fn current_slip(&self, case: &Case) -> Result<Option<[u8; 32]>> {
+        if case.prints().all(|print| print.sheet.form != Form::Fee.code()) {
+            return Ok(None);
+        }
+        let (world, application) = (self.query.world(), self.application_of(case)?);
+        let beside = Beside {
+            catalogue: self.dated(&world),
+            application: &application,
+            batch: &[],
+            original: data::Original::default(),
+        };
+        let stated = case_data::data(Form::Fee, case, beside);
+        Ok(self.current_print(case, Form::Fee, &stated).await?.map(|print| print.sheet.applicants))
+    }
+
     /// Stores a sheet, with a timeout that leaves time to respond without storing it.
     async fn store_with_timeout(&self, office: &str, form: Form, html: &str) -> Result<FileRef> {
         let within = STORE_TIMEOUT.min(self.context.deadline.saturating_duration_since(Instant::now()) / 2);
@@ -304,8 +320,14 @@ pub(crate) async fn list(call: ReadCall, message: v1::ListPrintsRequest) -> Resu
     let target = case_ref(&message.case_id)?;
     let call = call.read_barrier(message.read.as_ref()).await?;
     let case = call.readable_case(&target.id)?;
-    let shown =
-        |print| v1::CasePrint { outdated: case.value.is_print_outdated(print), ..convert::print(print) };
+    let slip = call.current_slip(&case.value).await?;
+    let shown = |print: &Print| {
+        let is_old_slip = print.sheet.form == Form::Fee.code() && Some(print.sheet.applicants) != slip;
+        v1::CasePrint {
+            outdated: is_old_slip || case.value.is_print_outdated(print),
+            ..convert::print(print)
+        }
+    };
     let prints = case.value.prints().map(shown).collect();
     Ok(v1::ListPrintsResponse { meta: call.read_meta_at(case.applied_index), prints })
 }

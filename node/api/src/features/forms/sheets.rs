@@ -4,7 +4,7 @@
 use super::{fee, parties};
 use crate::features::cases::papers;
 use crate::written::{day, joined, moment};
-use okno_application::documents::{APPLICATION, RESULT};
+use okno_application::documents::RESULT;
 use okno_domain::case::ledger::{
     Topic,
     custody::{Cause, Item},
@@ -147,11 +147,17 @@ pub fn case(case: &Case, catalogue: Dated<'_>, directory: &Directory) -> data::C
             (DocumentHandling::Taken, false) => "копия",
         }),
         returned: document.handling == DocumentHandling::Shown,
-        is_application: document.kind == APPLICATION,
+        is_application: document.is_application(),
         sheets: document.sheets,
         added_at: match &head.due {
             Some(due) if document.added_ms > due.accepted_ms => {
                 moment(directory, &head.office, document.added_ms)
+            }
+            _ => String::new(),
+        },
+        added_by: match &head.due {
+            Some(due) if document.added_ms > due.accepted_ms && document.added_by.kind == "operator" => {
+                directory.person(&document.added_by.id).map_or(&document.added_by.id, |one| &one.name).clone()
             }
             _ => String::new(),
         },

@@ -92,8 +92,11 @@ pub fn line(transfer: &Transfer, line: &Line, case: &Case, catalogue: Dated<'_>)
 
 /// Returns what must be done before a case leaves on a register with this purpose.
 pub fn tasks_before(purpose: Purpose, case: &Case, catalogue: Dated<'_>, level: u32) -> Vec<v1::CaseTask> {
-    let tasks =
-        if purpose == Purpose::Sets { case.tasks_before_sending(catalogue, level) } else { Vec::new() };
+    if purpose != Purpose::Sets {
+        return Vec::new();
+    }
+    let mut tasks = case.tasks_before_sending(catalogue, level);
+    tasks.extend(case.gap_since_listing(catalogue));
     tasks.iter().map(|task| crate::features::cases::tasks::described(case, task, catalogue)).collect()
 }
 

@@ -131,7 +131,12 @@ impl Call {
     fn expect_no_task(&self, purpose: Purpose, case: &Case) -> Result<()> {
         let tasks =
             convert::tasks_before(purpose, case, self.dated(&self.query.world()), self.platform.level());
-        let Some(text) = tasks.into_iter().find_map(|task| task.text) else { return Ok(()) };
+        let Some(mut text) = tasks.into_iter().find_map(|task| task.text) else { return Ok(()) };
+        if self.courier_scope().is_some() {
+            // A task may quote the authority, and a courier reads nothing about a case.
+            text.ru = "дело изменилось после печати реестра. Позовите специалиста офиса".to_owned();
+            text.en = "the case has changed since the register was printed. Call a clerk".to_owned();
+        }
         let number = case.head().public_number().map(|number| format!("{number}: ")).unwrap_or_default();
         let (text_ru, text_en) = (format!("{number}{}", text.ru), format!("{number}{}", text.en));
         Err(Failure::Refused(Refusal { text_ru, text_en, ..refuse(CASE_NOT_READY) }))

@@ -68,11 +68,24 @@ impl StatusText {
                 l.t("Результата сейчас нет в офисе.", "The result is not at the office."),
                 ask,
             ),
-            CaseState::Issued | CaseState::Archived if owed.papers.iter().any(|one| one.due) => (
-                l.t("Дело закончено", "The case is closed"),
-                l.t("Вы получили обратно не все документы.", "You have not got all your papers back."),
-                "",
-            ),
+            CaseState::ReadyForIssue
+                if owed.tasks.iter().any(|task| task.kind() == v1::CaseTaskKind::Enquire) =>
+            {
+                (
+                    l.t("Забрать пока нельзя", "You cannot collect it yet"),
+                    l.t("Сейчас выдать результат мы не можем.", "We cannot hand the result out now."),
+                    ask,
+                )
+            }
+            CaseState::Issued | CaseState::Archived
+                if owed.papers.iter().any(|one| one.due || one.holder() == PaperHolder::Lost) =>
+            {
+                (
+                    l.t("Дело закончено", "The case is closed"),
+                    l.t("Вы получили обратно не все документы.", "You have not got all your papers back."),
+                    "",
+                )
+            }
             CaseState::Accepted if progress.returned => (
                 l.t("Документы вернули на исправление", "Your documents came back for correction"),
                 l.t(

@@ -110,7 +110,11 @@ impl Catalogue {
 
     /// Returns the short names of all authorities.
     pub fn authorities(&self) -> impl Iterator<Item = &str> {
-        self.authorities.all.iter().map(|one| self.text(one.short_name.as_ref()))
+        // The chosen name is stored and printed, so it is Russian for any clerk.
+        self.authorities
+            .all
+            .iter()
+            .map(|one| crate::ui::labels::text(Language::Russian, one.short_name.as_ref()))
     }
 
     pub fn authority<'a>(&'a self, named: &'a str) -> &'a str {

@@ -128,6 +128,7 @@ async fn table(signed: &SignedIn, cases: &[CaseSummary]) -> PageResult<Html> {
                     th scope="row" { (first.map(|one| title(l, one)).unwrap_or_default())
                         @let born = first.map(people::write).map(|party| party.get("birth_date").to_owned()).unwrap_or_default();
                         @if !born.is_empty() { br; small.date { (born) } }
+                        @for tag in super::tasks::of(case).iter().filter(|task| task.kind() != v1::CaseTaskKind::EndStorage).filter_map(|task| super::tasks::tag(l, task)) { " " (tag) }
                         @if case.outcome() == CaseOutcome::Refusal { " " (Tag::Late.of(l.t("отказ", "refused"))) }
                     }
                     td.phone { @if let Some(number) = telephone { a href=(format!("tel:{number}")) { (written_phone(&number)) } } }
@@ -205,6 +206,19 @@ fn package(l: Language, case: &v1::Case, catalogue: &Catalogue, place: &str) -> 
     }
 }
 
+/// Returns true if another case of the batch can be handed out together with this one.
+fn can_join(case: &v1::Case, other: &CaseSummary) -> bool {
+    let holder = |location: Option<&v1::CaseLocation>, office: &String| {
+        location.map_or(office, |own| &own.holding_office).clone()
+    };
+    let tasks = other.obligations.as_ref().map_or(&[][..], |owed| &owed.tasks);
+    // A node of a release lists no tasks.
+    let is_offered = tasks.is_empty() || tasks.iter().any(|task| task.kind() == v1::CaseTaskKind::HandOut);
+    is_ready(other.state())
+        && is_offered
+        && holder(other.location.as_ref(), &other.office) == holder(case.location.as_ref(), &case.office)
+}
+
 /// Returns true if a task keeps a ready result from its applicant.
 fn is_withheld(case: &v1::Case) -> bool {
     let withholds = |kind| matches!(kind, v1::CaseTaskKind::Unblock | v1::CaseTaskKind::Duplicate);
@@ -231,6 +245,7 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
         h1 { (title) }
         p.subject { a href=(format!("/cases/{id}")) { (super::page::title(l, &case)) } " · " (case.service_name) }
         (unloaded)
+        (super::tasks::before_hand_out(l, &case))
         div.columns {
             @if papers::is_result_away(case.obligations.as_ref()) {
                 (note(l, false, l.t("Результата нет в МФЦ. Когда он поступит, отметьте это в деле, на вкладке «Передача».", "The result is not in the centre. When it arrives, record that on the case's tab “Transfer”.")))
@@ -247,7 +262,7 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
                             legend { (l.t("Вместе с этим делом выдаются", "Handed out with this case")) }
                             @for one in batch.iter().filter(|one| is_pending(one.state())) {
                                 label.one {
-                                    input type="checkbox" name={ "with." (one.case_id) } value="1" checked[is_ready(one.state())] disabled[!is_ready(one.state())];
+                                    input type="checkbox" name={ "with." (one.case_id) } value="1" checked[can_join(&case, one)] disabled[!can_join(&case, one)];
                                     (one.object) @if one.refused { " " (Tag::Late.of(l.t("отказ", "refused"))) } " " small { (labels::number(&one.number)) " · " (labels::case(l, one.state())) }
                                 }
                             }
@@ -340,7 +355,7 @@ fn digest(case: &v1::Case) -> String {
 fn originals(signed: &SignedIn, case: &v1::Case, batch: &[CaseSummary]) -> Html {
     let is_here = |one: &&v1::Paper| {
         one.holder() == v1::PaperHolder::Centre
-            || batch.iter().any(|other| other.case_id == one.held_by && is_ready(other.state()))
+            || batch.iter().any(|other| other.case_id == one.held_by && can_join(case, other))
     };
     let (l, all) = (
         signed.l,

@@ -195,9 +195,10 @@ async fn working_panels(
     let draft = case.state() == CaseState::Draft;
     let next = html! {
         (steps::section(signed, case, catalogue, &related_actions(l, case)))
+        (prints::outdated_receipt(l, case, &printed))
         (awaited_result) (no_scans) (no_prints) (asked.unloaded)
         @let needed = Vec::from_iter(asked.needed_beyond(super::tasks::of(case)));
-        @if !needed.is_empty() { p.note.unprinted { a href="#asks" { (l.t("Нужно запросить сведения: ", "Data must be requested: ")) (needed.join("; ")) } } }
+        @if !needed.is_empty() && case.outcome() == CaseOutcome::Unspecified { p.note.unprinted { a href="#asks" { (l.t("Нужно запросить сведения: ", "Data must be requested: ")) (needed.join("; ")) } } }
         // The review of an electronic application belongs beside its acceptance.
         @if draft { (handover) }
     };

@@ -203,7 +203,7 @@ pub fn misprint_form(signed: &SignedIn, case: &v1::Case) -> Html {
                     form method="post" action={ (path) "/misprint" } {
                         (request())
                         (field(Field { name: "misprint", label: l.t("Что исправить: это прочтёт ведомство", "What to correct: the authority reads this"), required: true, ..Field::default() }))
-                        (field(Field { name: "days", id: "misprint-days", label: l.t("Срок, рабочих дней", "Term in working days"), value: "5", digits: true, required: true, ..Field::default() }))
+                        (field(Field { name: "days", id: "misprint-days", label: l.t("Срок, рабочих дней", "Term in working days"), hint: l.t("Если до срока самого дела осталось больше, действует он", "If the case's own deadline is later, that one applies"), value: "5", digits: true, required: true, ..Field::default() }))
                         button.second { (l.t("Вернуть результат на исправление", "Return the result for correction")) }
                     }
                 }

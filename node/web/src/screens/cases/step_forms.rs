@@ -45,7 +45,7 @@ pub fn fields(
             let subject = required.and_then(|kind| kind.name.as_ref()).map_or("", |title| &title.ru);
             html! {
                 (suggest_field("authority", l.t("Куда", "To"), "", true, catalogue.authorities()))
-                (suggest_field("subject", l.t("О чём", "About"), subject, true, requestable.map(|kind| catalogue.text(kind.name.as_ref()))))
+                (suggest_field("subject", l.t("О чём", "About"), subject, true, requestable.map(|kind| labels::text(Language::Russian, kind.name.as_ref()))))
                 (requests::fields(l, false))
             }
         }

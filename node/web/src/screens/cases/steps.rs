@@ -111,7 +111,8 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue, more: 
     let next = next_task(signed, case, &catalogue.service);
     // What somebody else must do has a plain button, because a clerk records it only once it has happened.
     let mut awaited = tasks::of(case).iter().filter(|task| !tasks::is_centres(task));
-    let awaited = awaited.find_map(|task| tasks::action(signed, case, task, &steps));
+    let awaited = awaited.find_map(|task| Some((task, tasks::action(signed, case, task, &steps)?)));
+    let awaited = awaited.filter(|(_, own)| next.as_ref().is_none_or(|(_, main)| main.path != own.path));
     let is_listed = |task: &v1::CaseTask, main: &Action| {
         task.kind() == CaseTaskKind::Send && main.path.starts_with("/transfers")
     };
@@ -119,8 +120,13 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue, more: 
         .as_ref()
         .filter(|(task, main)| is_listed(task, main))
         .map(|(task, _)| action(l, case, &task.step));
-    let shown =
-        Vec::from_iter(next.iter().map(|(_, main)| main).chain(&direct).chain(&awaited).map(|one| &one.path));
+    let shown = Vec::from_iter(
+        next.iter()
+            .map(|(_, main)| main)
+            .chain(&direct)
+            .chain(awaited.iter().map(|(_, own)| own))
+            .map(|one| &one.path),
+    );
     html! {
         section #steps.panel.unprinted {
             h2 { (l.t("Следующий шаг", "Next step")) }
@@ -136,11 +142,11 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue, more: 
                 None if case.waiting => {},
                 // A node of a release lists no tasks.
                 None if tasks::of(case).is_empty() && !steps.is_empty() => {},
-                None if awaited.is_some() => p { (l.t("Дело ждёт других. Когда дождётесь, отметьте это.", "The case waits for others. Record it here once they have acted.")) },
+                None if let Some((task, _)) = &awaited => p { (tasks::line(l, task, &today)) },
                 None => p { (l.t("Сейчас делать ничего не нужно.", "There is nothing to do now.")) },
             }
             @if let Some(direct) = &direct { a #send-directly.button href=(direct.path) { (direct.label) } }
-            @if let Some(awaited) = &awaited { a #awaited-step.button href=(awaited.path) { (awaited.label) } }
+            @if let Some((_, awaited)) = &awaited { a #awaited-step.button href=(awaited.path) { (awaited.label) } }
             details.menu {
                 summary { (l.t("Другие действия", "Other actions")) }
                 div.ways {

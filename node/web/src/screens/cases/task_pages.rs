@@ -5,7 +5,7 @@ use crate::{
     prelude::*,
     screens::{files, prints, reception::people::written_phone},
 };
-use okno_application::documents::APPLICATION;
+use okno_application::documents::{APPLICATION, APPLICATIONS};
 use okno_client::v1::CaseTaskKind as Kind;
 
 pub fn routes() -> Pages {
@@ -23,6 +23,7 @@ fn kind(l: Language, name: &str) -> PageResult<Kind> {
         "new-signature" => Kind::SignAgain,
         "call" => Kind::Call,
         "inform" => Kind::Inform,
+        "loss" => Kind::Loss,
         "duplicate" => Kind::Duplicate,
         "send-on" => Kind::SendOn,
         "return" => Kind::Return,
@@ -62,6 +63,7 @@ async fn show(signed: SignedIn, Path((id, name)): Path<(String, String)>) -> Pag
         Kind::Duplicate => {
             (l.t("Дубликат результата", "A duplicate of the result"), papers::task_form(l, &case, open[0]))
         }
+        Kind::Loss => (l.t("Утрата оригинала", "A lost original"), call(&signed, &case, &here)),
         Kind::SendOn => (
             l.t("Дослать документы в ведомство", "Send papers after the set"),
             papers::task_form(l, &case, open[0]),
@@ -194,10 +196,12 @@ async fn signed_on_paper(signed: SignedIn, Path(id): Path<String>, posted: Poste
             "The data was corrected again after this print. Reload the page, and print the application again.",
         )));
     }
+    let mut listed = case(&signed, &id).await?.documents.into_iter().map(|document| document.kind);
+    let kind = listed.find(|kind| APPLICATIONS.contains(&kind.as_str())).unwrap_or(APPLICATION.to_owned());
     let request = v1::AddDocumentRequest {
         meta: posted.meta(),
         case_id: id.clone(),
-        kind: APPLICATION.to_owned(),
+        kind,
         form: v1::DocumentForm::Original.into(),
         sheets: 1,
         ..Default::default()

@@ -27,6 +27,7 @@ pub fn is_trouble(task: &v1::CaseTask) -> bool {
             | K::SignAgain
             | K::Inform
             | K::Duplicate
+            | K::Loss
             | K::SendOn
             | K::StopWaiting
             | K::Call
@@ -46,6 +47,7 @@ pub fn tag(l: Language, task: &v1::CaseTask) -> Option<Html> {
         Kind::SignAgain => l.t("подписать заново", "to sign again"),
         Kind::Inform => l.t("исправлено после передачи", "corrected after sending"),
         Kind::Duplicate => l.t("нужен дубликат", "duplicate needed"),
+        Kind::Loss => l.t("оригинал утрачен", "original lost"),
         Kind::Settle => l.t("внести ответ", "answer to record"),
         Kind::Request => l.t("отправить запрос", "request to send"),
         Kind::SendOn => l.t("дослать документы", "papers to send"),
@@ -97,6 +99,7 @@ pub fn action(signed: &SignedIn, case: &v1::Case, task: &v1::CaseTask, steps: &[
         Kind::SignAgain => {
             at(l.t("Подписать заявление заново", "Have it signed again"), "/tasks/new-signature")
         }
+        Kind::Loss => at(l.t("Сообщить об утрате", "Report the loss"), "/tasks/loss"),
         Kind::Inform => at(l.t("Учесть исправление", "Deal with the correction"), "/tasks/inform"),
         Kind::Duplicate if is_online => {
             at(l.t("Отметить, что дубликат получен", "Record the duplicate"), "/tasks/duplicate")
@@ -140,6 +143,14 @@ pub fn action(signed: &SignedIn, case: &v1::Case, task: &v1::CaseTask, steps: &[
         }),
         _ => steps.contains(&task.step.as_str()).then(|| steps::action(l, case, &task.step)),
     }
+}
+
+/// Renders a note for each task that a clerk must know of before a result is handed out.
+pub fn before_hand_out(l: Language, case: &v1::Case) -> Html {
+    let warns = |task: &&v1::CaseTask| matches!(task.kind(), Kind::Inform | Kind::Loss);
+    html! { @for task in of(case).iter().filter(warns) {
+        p.note.skipped { strong { (l.t("Ещё не сделано. ", "Not done yet. ")) } (sentence(l, task)) ". " a href={ "/cases/" (case.case_id) } { (l.t("Открыть дело", "Open the case")) } }
+    } }
 }
 
 pub fn is_centres(task: &v1::CaseTask) -> bool {

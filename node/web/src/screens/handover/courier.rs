@@ -152,7 +152,7 @@ async fn hand_over(
     let Signers { request, given_by, taken_by } = form;
     let meta = forms::meta(&request, 0);
     signed
-        .call(v1::HandOverTransferRequest { meta, transfer_id: id, given_by, taken_by, check_tasks: false })
+        .call(v1::HandOverTransferRequest { meta, transfer_id: id, given_by, taken_by, check_tasks: true })
         .await?;
     Ok(page::saved("/courier"))
 }

@@ -184,7 +184,7 @@ async fn check_off(signed: &SignedIn, transfer_id: &str, back: ReturnForm) -> Pa
         }
     };
     let is_from_authority = answer.transfer.is_none_or(|transfer| transfer.to_office.is_empty());
-    let originals = is_from_authority.then(|| cases::papers::not_arrived_form(signed, &case));
+    let originals = is_from_authority.then(|| html! { (cases::tasks::before_hand_out(l, &case)) (cases::papers::not_arrived_form(signed, &case)) });
     Ok(ScanOutcome { note: Some((true, text)), ready, undo, originals })
 }
 

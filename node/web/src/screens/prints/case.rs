@@ -128,6 +128,18 @@ pub fn withdrawal_button(l: Language, case: &str) -> Html {
     action_form(&format!("/cases/{case}/prints"), words, "", "second", fields)
 }
 
+/// Renders the offer of a new receipt, if the applicant's last one no longer says what the case has.
+pub fn outdated_receipt(l: Language, case: &v1::Case, prints: &[v1::CasePrint]) -> Html {
+    let is_outdated =
+        prints.iter().rfind(|print| print.form == "receipt").is_some_and(|print| print.outdated);
+    let is_open = crate::screens::cases::documents::accepts_documents(case.state());
+    html! { @if is_outdated && is_open && !case.annulled {
+        p #new-receipt.note.unprinted { a href={ "/cases/" (case.case_id) "/receipt" } {
+            (l.t("Расписка заявителя устарела: напечатайте новую", "The applicant's receipt is outdated: print a new one"))
+        } }
+    } }
+}
+
 /// Renders the printed forms section of a case's page.
 pub fn section(
     l: Language,
@@ -154,7 +166,7 @@ pub fn section(
                         th scope="row" { (one.number) }
                         td {
                             (name(l, &one.form))
-                            @if one.outdated { " " (Tag::Soon.of(l.t("устарело: сведения исправлены", "outdated: the data was corrected"))) }
+                            @if one.outdated { " " (Tag::Soon.of(l.t("устарело: сведения изменились", "outdated: the data has changed"))) }
                             @if !one.filled_blank.is_empty() {
                                 @let pdf = v1::FileRef { id: one.filled_blank.clone(), name: format!("{}.pdf", name(l, &one.form)), ..Default::default() };
                                 " " small { (l.t("бланк ведомства", "official blank")) " " (one.version) ", " a href=(files::link(&pdf)) download { "PDF" } }

@@ -14,7 +14,7 @@ mod case;
 mod copy;
 
 pub use all::{print_all_button, receipts, together};
-pub use case::{beside_receipt, list, section, stored_sheet, withdrawal_button};
+pub use case::{beside_receipt, list, outdated_receipt, section, stored_sheet, withdrawal_button};
 
 use crate::{assets, prelude::*};
 

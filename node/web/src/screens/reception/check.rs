@@ -18,7 +18,7 @@ use crate::{
     screens::{complex, notices, prints, rules},
     ui,
 };
-use okno_application::{documents::APPLICATION, party};
+use okno_application::{documents::APPLICATIONS, party};
 use okno_client::v1::Route;
 
 /// The form field whose answer prefills the number of a result from the state portal.
@@ -152,7 +152,7 @@ async fn page(reception: &Reception, printed: Html) -> PageResult {
 }
 
 fn is_application(row: &documents::Row) -> bool {
-    row.field == format!("doc.{APPLICATION}.")
+    APPLICATIONS.iter().any(|kind| row.field == format!("doc.{kind}."))
 }
 
 /// Renders the actions before the acceptance: printing the application, and scanning it once it is signed.

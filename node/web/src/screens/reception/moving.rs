@@ -5,7 +5,7 @@ use crate::{
     prelude::*,
     screens::scans::case::{self, RESULT},
 };
-use okno_application::documents::APPLICATION;
+use okno_application::documents::APPLICATIONS;
 use std::collections::BTreeMap;
 
 /// The draft's field with the id of the annulled case, until a service is chosen.
@@ -82,7 +82,8 @@ pub async fn documents(reception: &Reception, chosen: &v1::Service) -> PageResul
         (BTreeMap::new(), Vec::from_iter(old.applicants.iter().map(people::write)));
     // A paper that nobody gets back would become an original to return, if the new service does not list its kind.
     let is_copied = |kind: &str| {
-        ![APPLICATION, RESULT].contains(&kind)
+        kind != RESULT
+            && !APPLICATIONS.contains(&kind)
             && (!okno_application::documents::KEPT.contains(&kind)
                 || chosen.documents.iter().any(|one| one.code == kind))
     };

@@ -11,13 +11,13 @@ use crate::{
     people::Applicant,
     replay::digest,
 };
-use okno_application::documents::APPLICATION;
+use okno_application::documents::{APPLICATIONS, RESULT};
 use serde::{Deserialize, Serialize};
 
 /// The code of the form that the parties sign.
 const FORM: &str = "application";
 /// The forms that state the parties, or a fee that follows from the answers.
-const DERIVED_FORMS: [&str; 4] = [FORM, "consent", "receipt", "fee"];
+const DERIVED_FORMS: [&str; 6] = [FORM, "consent", "receipt", "fee", "refund", "withdrawal"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FormerBasis {
@@ -33,7 +33,52 @@ fn without_contacts(applicant: &Applicant) -> Vec<(String, String)> {
     fields
 }
 
+impl Document {
+    /// Returns true for the paper that the applicants sign.
+    pub fn is_application(&self) -> bool {
+        APPLICATIONS.contains(&self.kind.as_str())
+    }
+}
+
+/// Says whether the data has changed since the application left the centre's hands.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct LateChanges {
+    /// The number of such changes, which tells their tasks apart.
+    pub count: u32,
+    /// False once the case has left again with today's data.
+    pub is_open: bool,
+}
+
 impl Case {
+    /// Returns true if the applicant has brought a document after this time. A new application or a result is the centre's own.
+    pub(crate) fn has_brought_after(&self, time_ms: i64) -> bool {
+        self.documents()
+            .any(|one| one.added_ms > time_ms && !one.is_application() && one.effective_kind() != RESULT)
+    }
+
+    /// Returns true from the sending of the set, or from the centre's own decision, until the case ends or is returned.
+    pub(crate) fn has_left(&self) -> bool {
+        self.is_at_authority()
+            || self.awaits_transfer() && self.is_set_under_way()
+            || self.has_result() && !self.state().is_over()
+    }
+
+    /// Returns the entry that says whether `after` is decided by other data than its own, if that is news.
+    pub(crate) fn late_change(&self, after: &Self, context: &Context<'_>) -> Option<Event> {
+        if !level::allows(context.level, level::TASKS) || !after.has_left() {
+            return None;
+        }
+        let noted = after.ledger().late_changes;
+        let is_late = match self.has_left() {
+            true => self.has_other_data_than(after).then_some(true)?,
+            // A revoked hand-out brings the case back as it was.
+            false if self.state().is_over() => return None,
+            false => after.has_only_outdated_signatures() && !after.is_closed(Closable::SignAgain),
+        };
+        let changes = LateChanges { count: noted.count + u32::from(is_late), is_open: is_late };
+        (changes != noted).then(|| Entry::ChangedLate(changes).into())
+    }
+
     fn basis(&self) -> [u8; 16] {
         let parties = Vec::from_iter(self.applicants().map(without_contacts));
         digest(&(parties, self.answers().map(|answers| answers.body.sha256)))
@@ -44,7 +89,7 @@ impl Case {
     }
 
     fn listed_applications(&self) -> impl Iterator<Item = &Document> {
-        self.documents().filter(|document| document.kind == APPLICATION)
+        self.documents().filter(|document| document.is_application())
     }
 
     /// Returns the basis of a print, unless it was made since the last change.
@@ -53,8 +98,24 @@ impl Case {
         former.map(|former| former.basis)
     }
 
-    /// Returns true for a print that was made from other data than today's.
+    /// Returns true for a print that was made from other data than today's, lacks a paper that was taken since, or confirms a hand-out
+    /// that was revoked.
     pub fn is_print_outdated(&self, print: &Print) -> bool {
+        let printed_ms = print.stamp.at_ms;
+        let is_overtaken = match print.sheet.form.as_str() {
+            "receipt" => self.documents().any(|one| one.is_paper() && one.added_ms > printed_ms),
+            "issue" => {
+                self.imported().is_none()
+                    && !self
+                        .steps()
+                        .any(|record| record.step.kind().hands_out() && record.stamp.at_ms <= printed_ms)
+            }
+            _ => false,
+        };
+        is_overtaken || self.has_former_basis(print)
+    }
+
+    fn has_former_basis(&self, print: &Print) -> bool {
         DERIVED_FORMS.contains(&print.sheet.form.as_str())
             && self.former_basis_of(print).is_some_and(|basis| basis != self.basis())
     }
@@ -62,7 +123,7 @@ impl Case {
     /// Returns true for a listed application that was signed before a change of its data.
     fn is_signed_earlier(&self, document: &Document) -> bool {
         let former = self.ledger().former_bases.iter().find(|former| former.last_document >= document.number);
-        document.kind == APPLICATION && former.is_some_and(|former| former.basis != self.basis())
+        document.is_application() && former.is_some_and(|former| former.basis != self.basis())
     }
 
     /// Returns the latest print with today's data that has a scan of its signed paper.
@@ -72,8 +133,11 @@ impl Case {
 
     /// Returns true if the case has a signed application, and none with today's data.
     pub(crate) fn has_only_outdated_signatures(&self) -> bool {
+        if self.listed_applications().next().is_none() {
+            // A service may list its application under a code of its own. Then only the prints tell what was signed.
+            return self.printed_applications().next_back().is_some_and(|print| self.has_former_basis(print));
+        }
         !self.ledger().former_bases.is_empty()
-            && self.listed_applications().next().is_some()
             && self.listed_applications().all(|document| self.is_signed_earlier(document))
             && self.signed_print().is_none()
     }
@@ -120,10 +184,8 @@ impl Case {
         let noted = self.ledger().former_bases.last();
         let (noted_print, noted_document) =
             noted.map_or((0, 0), |last| (last.last_print, last.last_document));
-        let is_needed = last_print > noted_print
-            || last_document > noted_document
-            || self.is_closed(Closable::SignAgain)
-            || self.is_closed(Closable::Inform);
+        let is_needed =
+            last_print > noted_print || last_document > noted_document || self.is_closed(Closable::SignAgain);
         is_needed
             .then(|| Entry::Outdated(FormerBasis { basis: self.basis(), last_print, last_document }).into())
     }

@@ -135,6 +135,7 @@ impl Case {
                 ));
                 gate.add(self.basis_change(&gate.after, context));
                 gate.add(self.outdated_acceptance(&gate.after));
+                gate.add(self.late_change(&gate.after, context));
                 gate.add(self.return_shown(&gate.after, context));
                 gate.add(gate.after.relist(context));
                 gate.add(

@@ -17,7 +17,7 @@ mod twins;
 use crate::{
     case::{
         self, Case, Event, Reply, Step, StepKind,
-        basis::FormerBasis,
+        basis::{FormerBasis, LateChanges},
         check,
         copies::payment_key,
         decide::{done, known},
@@ -232,6 +232,7 @@ pub enum Entry {
     AddressLost(u32),
     /// The applicant may read the reason of the return with this step number. Releases showed such reasons only to the centre.
     ReturnShown(u32),
+    ChangedLate(LateChanges),
 }
 
 impl Event {
@@ -281,6 +282,8 @@ pub struct Ledger {
     /// The step number of the last return for correction whose reason the applicant may read, or 0.
     #[serde(with = "Since::<12>")]
     pub shown_return: u32,
+    #[serde(with = "Since::<12>")]
+    pub late_changes: LateChanges,
 }
 
 impl Case {
@@ -312,6 +315,7 @@ impl Case {
             Entry::ScanDiscarded { .. } => {}
             Entry::SignedDiscarded { print, .. } => self.clear_signed(print),
             Entry::AddressLost(choice) => ledger.lost_addresses.push(choice),
+            Entry::ChangedLate(changes) => ledger.late_changes = changes,
             Entry::ReturnShown(step) => ledger.shown_return = step,
             Entry::Queued(queued) => ledger.queued = queued,
             Entry::Outdated(former) => ledger.former_bases.push(former),

@@ -8,13 +8,14 @@ use super::{
 use crate::{
     access::stamp,
     case::{
-        Case, Event, Lifecycle, State,
+        Case, Event, Lifecycle, State, StepKind,
         amend::{Length, explained},
         check,
         handover::{self, HandoverEvent, Placement},
     },
     catalogue::{Route, Term},
     entity::{Context, Decision, Refusal},
+    level,
     mutants::{self, Fault},
     refusal::{FIELD_INVALID, PAPER_CONFLICT},
     transfer::{LineStatus, Report},
@@ -122,6 +123,16 @@ impl Case {
                     .sends
                     .push(handover::report(&own.transfer, Report { answers: false, stands, declined: None }));
             }
+        }
+        // The storage term of a lost result has passed in vain, so its duplicate is made ready anew.
+        if *to == Holder::Centre
+            && items.contains(&Item::Result)
+            && self.is_result_lost()
+            && self.root.marks.storage_over_ms.is_some()
+            && self.last_taken().is_some_and(|last| last.step.kind() == StepKind::MakeReady)
+            && level::allows(context.level, level::TASKS)
+        {
+            self.then_undo(&mut decision, "Вместо утраченного результата поступил дубликат", context)?;
         }
         let cause = if is_between_cases { Cause::Implied } else { Cause::Clerk };
         decision.events.push(self.moved(items.to_vec(), (to.clone(), twin), (cause, note), context));

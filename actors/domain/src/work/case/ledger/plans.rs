@@ -197,11 +197,15 @@ impl Case {
             self.objection_ms(owners).is_none()
                 && there.is_some_and(|there| next.objection_ms(&there).is_none())
         };
+        let own_members = self.members();
+        let there = Vec::from_iter(
+            own_members.iter().filter_map(|own| Some(Party { id: own.id, ..in_next(own)?.clone() })),
+        );
         let mut passed = Vec::new();
         for choice in self.choices().into_iter().filter(|one| may_pass(&self.owners_of(one))) {
             let named = self.parties().into_iter().find(|party| party.id == choice.to.party);
             let party = named.map_or(Some(0), |own| in_next(&own).map(|one| one.id));
-            passed.extend(party.map(|party| Addresses { party, ..choice.to.clone() }));
+            passed.extend(party.map(|party| Addresses { party, ..self.addresses_for(choice, &there) }));
         }
         // A case that has ended before has passed on a choice then, which a later one replaces.
         let has_ended_before = self.revoked_steps().any(|record| record.to.is_over());

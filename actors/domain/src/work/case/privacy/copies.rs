@@ -412,7 +412,11 @@ impl Event {
                 use crate::case::ledger::Entry;
                 !matches!(
                     **entry,
-                    Entry::Indexed { .. } | Entry::Queued(_) | Entry::AddressLost(_) | Entry::ReturnShown(_)
+                    Entry::Indexed { .. }
+                        | Entry::Queued(_)
+                        | Entry::AddressLost(_)
+                        | Entry::ReturnShown(_)
+                        | Entry::ChangedLate(_)
                 )
             }
             Self::Work(_) | Self::Restricted(_) => true,

@@ -89,18 +89,26 @@ impl Case {
         if self.is_result_lost() {
             tasks.push(Task::Duplicate);
         }
+        let lost = self.unsettled_losses();
+        if !lost.is_empty() {
+            tasks.push(Task::Loss(lost));
+        }
         tasks
     }
 
-    /// Returns true if somebody decides, or has decided, by a signed application that does not state today's data.
-    fn has_left_outdated(&self) -> bool {
-        let has_left = self.is_at_authority()
-            || self.awaits_transfer() && self.is_set_under_way()
-            || self.has_result() && !self.state().is_over();
-        has_left
-            && self.has_only_outdated_signatures()
-            && !self.is_closed(Closable::SignAgain)
-            && !self.is_closed(Closable::Inform)
+    /// Returns true if somebody decides, or has decided, by other data than today's.
+    pub(super) fn has_left_outdated(&self) -> bool {
+        self.ledger().late_changes.is_open && self.has_left() && !self.is_closed(Closable::Inform)
+    }
+
+    /// Returns the lost originals, until a clerk has settled their loss with the applicant.
+    fn unsettled_losses(&self) -> Vec<Item> {
+        if self.ledger().moves.is_empty() || self.state() == State::Archived || self.is_closed(Closable::Loss)
+        {
+            return Vec::new();
+        }
+        let lost = self.papers().filter(|(item, holder)| *holder == Holder::Lost && *item != Item::Result);
+        lost.map(|(item, _)| item).collect()
     }
 
     /// Returns true if the case has a result or a refusal whose paper nobody will bring.
@@ -119,7 +127,7 @@ impl Case {
     }
 
     /// Returns true if a channel has the set, or has delivered it.
-    fn is_set_under_way(&self) -> bool {
+    pub(crate) fn is_set_under_way(&self) -> bool {
         matches!(self.sending(), Some((_, GroupState::Open | GroupState::Satisfied { .. })))
     }
 
@@ -145,7 +153,7 @@ impl Case {
         }
         tasks.extend(self.waits_in_vain().then_some(Task::StopWaiting));
         tasks.extend(
-            self.requests_to_applicant().filter(|one| self.has_document_since(one)).map(Task::Settle),
+            self.requests_to_applicant().filter(|one| self.has_brought_after(one.sent_ms)).map(Task::Settle),
         );
         match self.state() {
             State::Suspended if self.can_resume() => tasks.push(Task::Resume),
@@ -172,7 +180,7 @@ impl Case {
 
     pub(super) fn has_document_since_suspension(&self) -> bool {
         let suspension = self.history().rfind(|record| record.step.kind() == StepKind::Suspend);
-        suspension.is_some_and(|record| self.documents().any(|one| one.added_ms > record.stamp.at_ms))
+        suspension.is_some_and(|record| self.has_brought_after(record.stamp.at_ms))
     }
 
     fn passing_on(&self) -> Option<Task<'_>> {

@@ -2,7 +2,13 @@
 
 use super::Task;
 use crate::{
-    case::{Case, Reply, amend::explained, check, decide::done, ledger::Entry},
+    case::{
+        Case, Reply,
+        amend::explained,
+        check,
+        decide::done,
+        ledger::{Entry, custody::Holder},
+    },
     entity::{Context, Decision, Refusal},
     refusal::{CASE_LIMIT, CASE_TASK_UNKNOWN, refuse},
     validators::expect_text,
@@ -22,6 +28,7 @@ pub enum Closable {
     SignAgain,
     Call,
     Inform,
+    Loss,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,6 +46,7 @@ impl Task<'_> {
             Self::SignAgain => Some(Closable::SignAgain),
             Self::Call => Some(Closable::Call),
             Self::Inform => Some(Closable::Inform),
+            Self::Loss(_) => Some(Closable::Loss),
             _ => None,
         }
     }
@@ -51,9 +59,12 @@ impl Case {
             Closable::Correct => self.last_return().map_or(0, |record| record.number),
             // Whoever joins later is asked anew.
             Closable::Ask => self.parties().iter().map(|party| party.id).max().unwrap_or(0),
-            Closable::SignAgain | Closable::Inform => {
-                u32::try_from(self.ledger().former_bases.len()).unwrap_or(u32::MAX)
+            Closable::Inform => self.ledger().late_changes.count,
+            Closable::Loss => {
+                let last = self.ledger().moves.iter().rposition(|one| one.to == Holder::Lost);
+                last.map_or(0, |place| u32::try_from(place + 1).unwrap_or(u32::MAX))
             }
+            Closable::SignAgain => u32::try_from(self.ledger().former_bases.len()).unwrap_or(u32::MAX),
             Closable::Call => self.missed_invitation().unwrap_or(0),
         };
         Closed { task, occasion }

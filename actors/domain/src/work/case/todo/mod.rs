@@ -17,11 +17,12 @@ pub use closing::{Closable, Closed};
 pub use queues::{Queue, Queued};
 
 use crate::{
-    case::{Case, InteragencyRequest, State, StepKind, ledger::custody::Item, required::Owed},
+    case::{Case, InteragencyRequest, State, StepKind, ledger::custody::Item, required::Owed, set::Medium},
     catalogue::{Dated, DocumentKind, GroupSpec},
     entity::Context,
     level,
     refusal::TASK_SKIPPED,
+    transfer::LineStatus,
 };
 use jiff::civil::Date;
 use okno_application::rules::PartyFact;
@@ -59,6 +60,8 @@ pub enum Task<'a> {
     Inform,
     /// Get another copy of a result that is lost.
     Duplicate,
+    /// Tell the applicant that these originals are lost, and agree on their replacement.
+    Loss(Vec<Item>),
     /// Record the applicant's answer to this request, if the document that has come since is enough.
     Settle(&'a InteragencyRequest),
     /// Send a request that the service's rules require.
@@ -141,6 +144,7 @@ impl Task<'_> {
             | Self::SignAgain
             | Self::Inform
             | Self::Duplicate
+            | Self::Loss(_)
             | Self::Settle(_)
             | Self::Request(_)
             | Self::Accept(_)
@@ -219,6 +223,15 @@ impl Case {
         tasks
     }
 
+    /// Returns the task to bring documents, if the case is on a register as complete, and has lacked one since.
+    pub fn gap_since_listing<'a>(&'a self, catalogue: Dated<'a>) -> Option<Task<'a>> {
+        self.placement().filter(|own| own.stands == LineStatus::Listed && own.reason.is_empty())?;
+        let service = self.service(catalogue)?;
+        let gaps = self.set(service, Medium::Paper).gaps;
+        let kinds = Vec::from_iter(gaps.iter().filter_map(|gap| service.document(&gap.kind)));
+        (!kinds.is_empty()).then_some(Task::Bring(kinds))
+    }
+
     /// Returns the last day for a task, if it has one.
     pub fn last_day(&self, task: &Task<'_>) -> Option<Date> {
         let decision_day = self.root.due.as_ref().map(|due| due.deadlines.execution.date);
@@ -247,6 +260,7 @@ impl Case {
                     .iter()
                     .filter_map(Task::precondition),
             ),
+            (_, StepKind::Issue | StepKind::HandOut) if self.has_left_outdated() => vec!["inform"],
             (State::Issued | State::Withdrawn, StepKind::Archive)
                 if !self.originals_to_return().is_empty() =>
             {

@@ -73,7 +73,7 @@ impl Case {
             tasks.extend((!has_brought).then_some(Task::Provide { what, until: suspension.until }));
         }
         for request in self.requests_to_applicant() {
-            if self.has_document_since(request) {
+            if self.has_brought_after(request.sent_ms) {
                 has_brought = true;
             } else {
                 let until = request.open_internal().map(|internal| internal.due);
@@ -90,10 +90,6 @@ impl Case {
         self.requests().filter(move |request| {
             takes_answers && request.open_internal().is_some_and(|one| one.addressee == Addressee::Applicant)
         })
-    }
-
-    pub(super) fn has_document_since(&self, request: &InteragencyRequest) -> bool {
-        self.documents().any(|one| one.added_ms > request.sent_ms)
     }
 
     /// Returns the required documents that the case lacks, and those whose originals have gone back before the set has left.

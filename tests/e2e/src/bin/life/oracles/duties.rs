@@ -57,7 +57,10 @@ pub fn phones(case: &v1::Case) -> Vec<String> {
 }
 
 fn applications(case: &v1::Case) -> usize {
-    case.documents.iter().filter(|document| document.kind == "application").count()
+    case.documents
+        .iter()
+        .filter(|document| ["application", "request"].contains(&document.kind.as_str()))
+        .count()
 }
 
 fn sendings(case: &v1::Case) -> usize {

@@ -23,30 +23,49 @@ fn replacement<'a>(address: &str, before: &[Party], after: &'a [Party]) -> Optio
     corrected.map(|new| new.field(path)).min_by_key(|contact| contact.is_empty())
 }
 
+impl Addresses {
+    /// Returns these addresses after a correction of the members from `before` to `after`.
+    fn following(&self, before: &[Party], after: &[Party], clears: bool) -> Self {
+        let follow = |address: &String, normalised: fn(&str) -> Option<String>| {
+            // A number that takes no text messages ends them, because the former number is wrong. A clerk then calls (`Task::Call`).
+            replacement(address, before, after)
+                .filter(|new| clears || !new.is_empty())
+                .map_or(address.clone(), |new| normalised(new).unwrap_or_default())
+        };
+        Self {
+            email: follow(&self.email, |new| {
+                // Ignored: an address that cannot get mail is no address to follow.
+                crate::validators::email(new).is_ok().then(|| new.to_owned())
+            }),
+            phone: follow(&self.phone, notice::mobile),
+            call: follow(&self.call, notice::callable),
+            party: self.party,
+        }
+    }
+}
+
 impl Case {
+    /// Returns a choice's addresses for another case of the batch, whose members are `there`, under this case's ids.
+    ///
+    /// A correction may have reached only one of the two cases. If this one has written to the other's contact before, the correction
+    /// was made here, and its own address is the right one.
+    pub(crate) fn addresses_for(&self, choice: &Choice, there: &[Party]) -> Addresses {
+        let followed = choice.to.following(&self.members(), there, false);
+        let is_former = followed.all().any(|address| {
+            choice.to.all().all(|own| own != address) && self.notices().any(|notice| notice.to == address)
+        });
+        if is_former { choice.to.clone() } else { followed }
+    }
+
     /// Returns the events by which the addresses follow a correction of this case's members to `after`.
     ///
     /// A choice keeps its number and its time, so that it overrides neither a later choice nor a withdrawn consent.
     /// A removed contact ends its notices only if the correction `clears` it, because released clients may leave contacts out.
     pub(crate) fn follow_contacts(&self, after: &[Party], clears: bool) -> Vec<Event> {
         let before = self.members();
-        let follow = |address: &String, normalised: fn(&str) -> Option<String>| {
-            // A number that takes no text messages ends them, because the former number is wrong. A clerk then calls (`Task::Call`).
-            replacement(address, &before, after)
-                .filter(|new| clears || !new.is_empty())
-                .map_or(address.clone(), |new| normalised(new).unwrap_or_default())
-        };
         let mut events = Vec::new();
         for choice in self.choices() {
-            let to = Addresses {
-                email: follow(&choice.to.email, |new| {
-                    // Ignored: an address that cannot get mail is no address to follow.
-                    crate::validators::email(new).is_ok().then(|| new.to_owned())
-                }),
-                phone: follow(&choice.to.phone, notice::mobile),
-                call: follow(&choice.to.call, notice::callable),
-                party: choice.to.party,
-            };
+            let to = choice.to.following(&before, after, clears);
             let is_lost = to.all().count() < choice.to.all().count();
             if to != choice.to {
                 events.push(Event::NoticesChosen(Arc::new(Choice { to, ..choice.clone() })));
