@@ -33,17 +33,23 @@ pub fn choices(l: Language, form: &Form) -> Cow<'_, Form> {
     form
 }
 
-#[test]
-fn every_choice_and_hint_of_a_shipped_service_has_its_english() {
-    let services = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../ops/catalogue/services");
-    let mut count = 0;
-    for file in std::fs::read_dir(services).unwrap() {
-        for line in std::fs::read_to_string(file.unwrap().path()).unwrap().lines() {
-            let rest = line.strip_prefix("hint = \"").or_else(|| Some(line.split_once(", label = \"")?.1));
-            let Some((russian, _)) = rest.and_then(|rest| rest.split_once('"')) else { continue };
-            assert!(ENGLISH.contains_key(russian), "assets/forms-en.txt lacks «{russian}»");
-            count += 1;
+#[cfg(test)]
+mod tests {
+    use super::ENGLISH;
+
+    #[test]
+    fn every_choice_and_hint_of_a_shipped_service_has_its_english() {
+        let services = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../ops/catalogue/services");
+        let mut count = 0;
+        for file in std::fs::read_dir(services).unwrap() {
+            for line in std::fs::read_to_string(file.unwrap().path()).unwrap().lines() {
+                let rest =
+                    line.strip_prefix("hint = \"").or_else(|| Some(line.split_once(", label = \"")?.1));
+                let Some((russian, _)) = rest.and_then(|rest| rest.split_once('"')) else { continue };
+                assert!(ENGLISH.contains_key(russian), "assets/forms-en.txt lacks «{russian}»");
+                count += 1;
+            }
         }
+        assert!(count > 100, "only {count} texts were found");
     }
-    assert!(count > 100, "only {count} texts were found");
 }

@@ -97,20 +97,20 @@ impl Call {
         Ok(None)
     }
 
-    /// Returns the digest of the payment slip that asks for what is due today, if one was printed.
-    async fn current_slip(&self, case: &Case) -> Result<Option<[u8; 32]>> {
-        if case.prints().all(|print| print.sheet.form != Form::Fee.code()) {
+    /// Returns the digest of a print of the form that says what a new one would, if the case has such a print.
+    async fn current_digest(&self, case: &Case, form: Form) -> Result<Option<[u8; 32]>> {
+        if case.prints().all(|print| print.sheet.form != form.code()) {
             return Ok(None);
         }
         let (world, application) = (self.query.world(), self.application_of(case)?);
-        let beside = Beside {
-            catalogue: self.dated(&world),
-            application: &application,
-            batch: &[],
-            original: data::Original::default(),
-        };
-        let stated = case_data::data(Form::Fee, case, beside);
-        Ok(self.current_print(case, Form::Fee, &stated).await?.map(|print| print.sheet.applicants))
+        let batch = if form == Form::Receipt { self.batch_beside(case)? } else { Vec::new() };
+        let (catalogue, original) = (self.dated(&world), data::Original::default());
+        let stated = case_data::data(
+            form,
+            case,
+            Beside { catalogue, application: &application, batch: &batch, original },
+        );
+        Ok(self.current_print(case, form, &stated).await?.map(|print| print.sheet.applicants))
     }
 
     /// Stores a sheet, with a timeout that leaves time to respond without storing it.
@@ -320,13 +320,15 @@ pub(crate) async fn list(call: ReadCall, message: v1::ListPrintsRequest) -> Resu
     let target = case_ref(&message.case_id)?;
     let call = call.read_barrier(message.read.as_ref()).await?;
     let case = call.readable_case(&target.id)?;
-    let slip = call.current_slip(&case.value).await?;
+    let mut current = BTreeMap::new();
+    for form in [Form::Fee, Form::Receipt] {
+        current.insert(form.code(), call.current_digest(&case.value, form).await?);
+    }
     let shown = |print: &Print| {
-        let is_old_slip = print.sheet.form == Form::Fee.code() && Some(print.sheet.applicants) != slip;
-        v1::CasePrint {
-            outdated: is_old_slip || case.value.is_print_outdated(print),
-            ..convert::print(print)
-        }
+        let differs = current
+            .get(print.sheet.form.as_str())
+            .is_some_and(|digest| *digest != Some(print.sheet.applicants));
+        v1::CasePrint { outdated: differs || case.value.is_print_outdated(print), ..convert::print(print) }
     };
     let prints = case.value.prints().map(shown).collect();
     Ok(v1::ListPrintsResponse { meta: call.read_meta_at(case.applied_index), prints })

@@ -171,7 +171,11 @@ pub fn case(case: &Case, catalogue: Dated<'_>, directory: &Directory) -> data::C
         code: number.map(|_| case.receipt_code()).unwrap_or_default(),
         service: own.map_or_else(|| service(&catalogue, &head.service), |own| edition(&catalogue, own)),
         applicants: case.applicants().map(|one| parties::applicant(one, roles)).collect(),
-        documents: case.documents().filter(|one| one.effective_kind() != RESULT).map(document).collect(),
+        documents: case
+            .documents()
+            .filter(|one| one.effective_kind() != RESULT && !case.is_replaced(one))
+            .map(document)
+            .collect(),
         missing: own.map(|own| missing(case, own)).unwrap_or_default(),
         missing_until: day(case.documents_due()),
         originals: case

@@ -58,7 +58,7 @@ pub async fn show(
             }
             dl.facts {
                 @if found.office.is_some() {
-                    dt { @if holds { (l.t("Когда", "When")) } @else { (l.t("Вы были записаны на", "It was booked for")) } } dd { strong #when { (moment(l, booking.slot.as_ref(), office.utc_offset_minutes)) } }
+                    dt { @if holds { (l.t("Когда", "When")) } @else { (l.t("Прежнее время", "It was booked for")) } } dd { strong #when { (moment(l, booking.slot.as_ref(), office.utc_offset_minutes)) } }
                     dt { (l.t("Где", "Where")) }
                     dd { (office.name) br; (office.address) @if !office.phone.is_empty() { br; (telephone(&office.phone)) } }
                 }

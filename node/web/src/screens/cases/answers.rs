@@ -164,6 +164,14 @@ async fn save(
     if !checked.problems.is_empty() && is_correctable(&correction.case) {
         return Ok(correction.page(&signed, &answers, &checked.problems, filled_for).into_response());
     }
+    let is_changed_contact = |field: &okno_application::Field| {
+        ["applicant.phone", "applicant.email"].contains(&field.fill.as_str())
+            && correction
+                .stored
+                .get(&field.name)
+                .is_some_and(|old| Some(old) != checked.answers.get(&field.name))
+    };
+    let has_other_contact = correction.form.fields.iter().any(is_changed_contact);
     let request = v1::PutAnswersRequest {
         meta: posted.meta(),
         case_id: id.clone(),
@@ -172,5 +180,26 @@ async fn save(
         reason: posted.get("reason").to_owned(),
     };
     signed.call(request).await?;
+    if has_other_contact {
+        return Ok(other_contact(&signed, &id).into_response());
+    }
     Ok(page::saved(&format!("/cases/{id}")).into_response())
+}
+
+/// Says that the application now names another contact than its applicant has. That may be meant, so nothing follows by itself.
+fn other_contact(signed: &SignedIn, id: &str) -> Html {
+    let (l, title) = (signed.l, signed.l.t("Сохранено", "Saved"));
+    let text = l.t(
+        "Телефон или почта изменены только в заявлении. Уведомления и звонки пойдут по прежним, пока вы не исправите сведения о заявителе.",
+        "The telephone or e-mail address has changed only in the application. Notices and calls use the earlier one until you correct the applicant's details.",
+    );
+    let content = html! {
+        h1 { (title) }
+        (note(l, false, text))
+        p.onward {
+            a #confirm.button href={ "/cases/" (id) "/applicants" } autofocus { (l.t("Исправить сведения о заявителе", "Correct the applicant's details")) }
+            a href={ "/cases/" (id) } { (l.t("Вернуться к делу", "Return to the case")) }
+        }
+    };
+    page::full(signed, title, content)
 }

@@ -158,6 +158,9 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue) -> Htm
                 @let label = format!("{} {}", l.t("Заявление о возврате", "Apply for a refund of"), labels::roubles(l, owed.refundable_kopecks));
                 (action_form(&format!("/cases/{}/prints", case.case_id), &label, "", "second", html! { input type="hidden" name="form" value="refund"; }))
             }
+            @if !ledger.refunds.is_empty() && !signed.is(Role::Head) {
+                p { small { (l.t("Если в заявлении о возврате ошибка, руководитель отменит его, и вы напечатаете новое.", "If an application for a refund has a mistake, a head cancels it, and you print a new one.")) } }
+            }
             @for print in ledger.refunds.iter().filter(|_| has_ledger && signed.is(Role::Head) && !signed.visit.is_offline()) {
                 @let label = format!("{} {print}", l.t("Не подано или отклонено: отменить возврат, бланк №", "Not filed, or rejected: cancel the refund of form"));
                 (action_form(&format!("/cases/{}/fee/cancel-refund", case.case_id), &label, "", "small", html! { input type="hidden" name="print" value=(print); }))

@@ -215,6 +215,7 @@ fn can_join(case: &v1::Case, other: &CaseSummary) -> bool {
     // A node of a release lists no tasks.
     let is_offered = tasks.is_empty() || tasks.iter().any(|task| task.kind() == v1::CaseTaskKind::HandOut);
     is_ready(other.state())
+        && !tasks.iter().any(super::tasks::precedes_hand_out)
         && is_offered
         && holder(other.location.as_ref(), &other.office) == holder(case.location.as_ref(), &case.office)
 }
@@ -263,7 +264,7 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
                             @for one in batch.iter().filter(|one| is_pending(one.state())) {
                                 label.one {
                                     input type="checkbox" name={ "with." (one.case_id) } value="1" checked[can_join(&case, one)] disabled[!can_join(&case, one)];
-                                    (one.object) @if one.refused { " " (Tag::Late.of(l.t("отказ", "refused"))) } " " small { (labels::number(&one.number)) " · " (labels::case(l, one.state())) }
+                                    (one.object) @if one.refused { " " (Tag::Late.of(l.t("отказ", "refused"))) } @for tag in one.obligations.iter().flat_map(|owed| &owed.tasks).filter_map(|task| super::tasks::tag(l, task)) { " " (tag) } " " small { (labels::number(&one.number)) " · " (labels::case(l, one.state())) }
                                 }
                             }
                         }

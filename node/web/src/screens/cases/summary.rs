@@ -51,7 +51,7 @@ pub fn section(
             @if location.issuing_office != location.holding_office { p { (l.t("Место выдачи: ", "To be collected in: ")) (office(&location.issuing_office)) } }
         } section {
             h2 { (l.t("Кто что должен", "Who owes what")) }
-            @if crate::ui::is_blank(&debts) { p { (l.t("Больше никто ничего не должен.", "Nobody owes anything else.")) } } @else { (debts) }
+            @if crate::ui::is_blank(&debts) { p { (l.t("Других задач нет.", "There are no other tasks.")) } } @else { (debts) }
         } }
     }
 }

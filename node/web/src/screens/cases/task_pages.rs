@@ -166,6 +166,13 @@ async fn sign_again(signed: &SignedIn, case: &v1::Case, here: &Shown) -> PageRes
             @if current.is_none() { button #confirm { (l.t("Напечатать исправленное заявление", "Print the corrected application")) } }
             @else { button.second { (l.t("Напечатать ещё раз", "Print again")) } }
         }
+        @if printed.iter().rfind(|print| print.form == "consent").is_some_and(|print| print.outdated) {
+            p.note { (l.t("Согласие на обработку данных тоже подписано до исправления.", "The consent to data processing was signed before the correction too.")) }
+            (action_form(&format!("/cases/{id}/prints"), l.t("Напечатать новое согласие", "Print a new consent"), "", "second", html! {
+                input type="hidden" name="form" value="consent";
+                input type="hidden" name="back" value=(here.path);
+            }))
+        }
         @if let Some(print) = current {
             h2 { (l.t("Заявитель подписал", "The applicant has signed")) }
             form method="post" action={ "/files/signed/" (id) } enctype="multipart/form-data" {

@@ -145,10 +145,14 @@ pub fn action(signed: &SignedIn, case: &v1::Case, task: &v1::CaseTask, steps: &[
     }
 }
 
-/// Renders a note for each task that a clerk must know of before a result is handed out.
+/// Returns true for a task that a clerk must know of before a result is handed out.
+pub fn precedes_hand_out(task: &v1::CaseTask) -> bool {
+    matches!(task.kind(), Kind::Inform | Kind::Loss)
+}
+
+/// Renders a note for each task that precedes the hand-out.
 pub fn before_hand_out(l: Language, case: &v1::Case) -> Html {
-    let warns = |task: &&v1::CaseTask| matches!(task.kind(), Kind::Inform | Kind::Loss);
-    html! { @for task in of(case).iter().filter(warns) {
+    html! { @for task in of(case).iter().filter(|task| precedes_hand_out(task)) {
         p.note.skipped { strong { (l.t("Ещё не сделано. ", "Not done yet. ")) } (sentence(l, task)) ". " a href={ "/cases/" (case.case_id) } { (l.t("Открыть дело", "Open the case")) } }
     } }
 }

@@ -132,7 +132,8 @@ pub fn withdrawal_button(l: Language, case: &str) -> Html {
 pub fn outdated_receipt(l: Language, case: &v1::Case, prints: &[v1::CasePrint]) -> Html {
     let is_outdated =
         prints.iter().rfind(|print| print.form == "receipt").is_some_and(|print| print.outdated);
-    let is_open = crate::screens::cases::documents::accepts_documents(case.state());
+    let is_open = crate::screens::cases::documents::accepts_documents(case.state())
+        && case.outcome() == v1::CaseOutcome::Unspecified;
     html! { @if is_outdated && is_open && !case.annulled {
         p #new-receipt.note.unprinted { a href={ "/cases/" (case.case_id) "/receipt" } {
             (l.t("Расписка заявителя устарела: напечатайте новую", "The applicant's receipt is outdated: print a new one"))

@@ -5,7 +5,9 @@
 //! newer states today's data, and so does whatever the case had when it reached feature level 12.
 
 use crate::{
-    case::{Case, Document, Event, State, ledger::Entry, prints::Print, set::SetFile, todo::Closable},
+    case::{
+        Case, Document, Event, State, StepRecord, ledger::Entry, prints::Print, set::SetFile, todo::Closable,
+    },
     entity::Context,
     level,
     people::Applicant,
@@ -16,8 +18,8 @@ use serde::{Deserialize, Serialize};
 
 /// The code of the form that the parties sign.
 const FORM: &str = "application";
-/// The forms that state the parties, or a fee that follows from the answers.
-const DERIVED_FORMS: [&str; 6] = [FORM, "consent", "receipt", "fee", "refund", "withdrawal"];
+/// The forms that the parties sign.
+const DERIVED_FORMS: [&str; 4] = [FORM, "consent", "refund", "withdrawal"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FormerBasis {
@@ -56,11 +58,9 @@ impl Case {
             .any(|one| one.added_ms > time_ms && !one.is_application() && one.effective_kind() != RESULT)
     }
 
-    /// Returns true from the sending of the set, or from the centre's own decision, until the case ends or is returned.
+    /// Returns true from the sending of the set, or from the centre's own decision, until the result is handed out or the case is returned.
     pub(crate) fn has_left(&self) -> bool {
-        self.is_at_authority()
-            || self.awaits_transfer() && self.is_set_under_way()
-            || self.has_result() && !self.state().is_over()
+        self.is_at_authority() || self.awaits_transfer() && self.is_set_under_way() || self.has_result()
     }
 
     /// Returns the entry that says whether `after` is decided by other data than its own, if that is news.
@@ -98,21 +98,14 @@ impl Case {
         former.map(|former| former.basis)
     }
 
-    /// Returns true for a print that was made from other data than today's, lacks a paper that was taken since, or confirms a hand-out
-    /// that was revoked.
+    /// Returns true for a print that was made from other data than today's, or confirms a hand-out that was revoked.
+    /// A receipt and a payment slip state more than that data, so a node compares them with today's sheets.
     pub fn is_print_outdated(&self, print: &Print) -> bool {
-        let printed_ms = print.stamp.at_ms;
-        let is_overtaken = match print.sheet.form.as_str() {
-            "receipt" => self.documents().any(|one| one.is_paper() && one.added_ms > printed_ms),
-            "issue" => {
-                self.imported().is_none()
-                    && !self
-                        .steps()
-                        .any(|record| record.step.kind().hands_out() && record.stamp.at_ms <= printed_ms)
-            }
-            _ => false,
-        };
-        is_overtaken || self.has_former_basis(print)
+        let confirms =
+            |record: &StepRecord| record.step.kind().hands_out() && record.stamp.at_ms <= print.stamp.at_ms;
+        let is_revoked =
+            print.sheet.form == "issue" && self.imported().is_none() && !self.steps().any(confirms);
+        is_revoked || self.has_former_basis(print)
     }
 
     fn has_former_basis(&self, print: &Print) -> bool {
@@ -135,7 +128,10 @@ impl Case {
     pub(crate) fn has_only_outdated_signatures(&self) -> bool {
         if self.listed_applications().next().is_none() {
             // A service may list its application under a code of its own. Then only the prints tell what was signed.
-            return self.printed_applications().next_back().is_some_and(|print| self.has_former_basis(print));
+            let accepted_ms = self.root.due.as_ref().map_or(0, |due| due.accepted_ms);
+            let signed = self.printed_applications().rfind(|print| print.stamp.at_ms <= accepted_ms);
+            let signed = signed.or_else(|| self.printed_applications().next());
+            return signed.is_some_and(|print| self.has_former_basis(print)) && self.signed_print().is_none();
         }
         !self.ledger().former_bases.is_empty()
             && self.listed_applications().all(|document| self.is_signed_earlier(document))
@@ -148,7 +144,7 @@ impl Case {
     }
 
     /// Returns true for an outdated application in whose place a current or a later one is listed. It stays out of the set.
-    pub(crate) fn is_replaced(&self, document: &Document) -> bool {
+    pub fn is_replaced(&self, document: &Document) -> bool {
         let replaces = |other: &Document| {
             !self.is_signed_earlier(other) || self.changes_before(other) > self.changes_before(document)
         };

@@ -102,9 +102,8 @@ impl Case {
     }
 
     /// Returns the lost originals, until a clerk has settled their loss with the applicant.
-    fn unsettled_losses(&self) -> Vec<Item> {
-        if self.ledger().moves.is_empty() || self.state() == State::Archived || self.is_closed(Closable::Loss)
-        {
+    pub(super) fn unsettled_losses(&self) -> Vec<Item> {
+        if self.ledger().moves.is_empty() || self.is_closed(Closable::Loss) {
             return Vec::new();
         }
         let lost = self.papers().filter(|(item, holder)| *holder == Holder::Lost && *item != Item::Result);

@@ -204,11 +204,13 @@ impl Case {
         if self.is_blocked() {
             // A blocked case allows nothing but the return of its papers.
             tasks.retain(|task| matches!(task, Task::Return(_)) || task.owner() == Owner::Applicant);
-            for task in &mut tasks {
-                if matches!(task, Task::Collect(papers) if papers.contains(&Item::Result)) {
-                    *task = Task::Enquire { reason: None };
-                }
-            }
+            let count = tasks.len();
+            tasks.retain(|task| match task {
+                Task::Collect(papers) => !papers.contains(&Item::Result),
+                _ => matches!(task, Task::Return(_) | Task::Reclaim(_)),
+            });
+            // The applicant would come in vain for anything else.
+            tasks.extend((tasks.len() < count).then_some(Task::Enquire { reason: None }));
             tasks.push(Task::Unblock);
         }
         tasks

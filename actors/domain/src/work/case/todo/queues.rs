@@ -65,7 +65,7 @@ impl Queue {
     pub const fn may_have(self, state: State) -> bool {
         match self {
             Self::Inbox | Self::Accept => matches!(state, State::Draft),
-            Self::Correct => !matches!(state, State::Draft) && !state.is_over(),
+            Self::Correct => !matches!(state, State::Draft),
             Self::Decide => matches!(state, State::Accepted | State::Interagency | State::Suspended),
             Self::Prepare => matches!(state, State::ResultReceived | State::Refused),
             Self::Call | Self::EndStorage => matches!(state, State::ReadyForIssue),
@@ -120,6 +120,9 @@ impl Case {
             && !self.is_result_lost()
         {
             queues.push(Queue::EndStorage);
+        }
+        if self.state().is_over() && !self.is_blocked() && !self.unsettled_losses().is_empty() {
+            queues.push(Queue::Correct);
         }
         if self.state().is_over() || self.is_blocked() || self.root.opened.is_none() {
             return queues;
