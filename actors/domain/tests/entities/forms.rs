@@ -107,6 +107,7 @@ fn a_case_records_each_sheet_once_and_holds_its_files() {
             applicants: [0; 32],
             file: file(n, Media::Html),
             shows: vec![file(n, Media::Tiff).id],
+            is_comparable: false,
         };
         case::Command::RecordPrint { sheet: Box::new(sheet), once }
     };

@@ -74,6 +74,7 @@ pub fn receipt(file: &FileRef) -> Command {
         applicants: [0; 32],
         file: file.clone(),
         shows: Vec::new(),
+        is_comparable: false,
     };
     Command::RecordPrint { sheet: Box::new(sheet), once: true }
 }

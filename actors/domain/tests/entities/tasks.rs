@@ -82,6 +82,7 @@ impl Desk {
             file,
             shows: Vec::new(),
             kopecks: 0,
+            is_comparable: false,
         };
         self.give(Command::RecordPrint { sheet: Box::new(sheet), once: false });
     }

@@ -55,6 +55,7 @@ pub fn records() -> Vec<Record> {
         applicants: [3; 32],
         file: file(1, Media::Html, 0),
         shows: vec![FileId([4; 32])],
+        is_comparable: false,
     };
     let stamp = Stamp { at_ms: START_MS, by, workstation: "ws-1".into(), window: "1".into() };
     let print = Arc::new(Print { number: 1, sheet, stamp, signed: vec![file(2, Media::Pdf, 1)] });

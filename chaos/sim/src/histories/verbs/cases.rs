@@ -410,6 +410,7 @@ pub(super) fn print(w: &mut World) -> Option<()> {
         file: w.file(Media::Html),
         shows: Vec::new(),
         kopecks: 0,
+        is_comparable: w.cluster.level() >= okno_domain::level::TASKS && w.varies(),
     };
     w.give(Command::RecordPrint { sheet: Box::new(sheet), once })
 }

@@ -208,6 +208,7 @@ fn refund(w: &mut World) -> Option<()> {
         file: w.file(Media::Html),
         shows: Vec::new(),
         kopecks,
+        is_comparable: false,
     };
     let command = case::Command::RecordPrint { sheet: Box::new(sheet), once: false };
     let is_printed = w.give(command.clone()).is_some();

@@ -130,7 +130,7 @@ pub(crate) fn describe(entry: &Entry, language: Language) -> EventText {
                 Closable::Ask => {
                     ("Сведения о заявителе узнать не удалось", "a party's details cannot be learnt")
                 }
-                Closable::SignAgain => ("Новая подпись не нужна", "no new signature is needed"),
+                Closable::SignAgain => ("Вопрос о новой подписи решён", "the new signature is settled"),
                 Closable::Inform => {
                     ("Исправление после передачи учтено", "the late correction is dealt with")
                 }

@@ -75,6 +75,7 @@ pub fn print(print: &Print) -> v1::CasePrint {
         at: timestamp(stamp.at_ms),
         signed: signed.iter().map(file_ref).collect(),
         outdated: false,
+        discardable: false,
         filled_blank: match sheet.shows.first() {
             Some(pdf) if sheet.form == Form::Application.code() => pdf.to_string(),
             _ => String::new(),

@@ -99,7 +99,7 @@ impl Call {
 
     /// Returns the digest of a print of the form that says what a new one would, if the case has such a print.
     async fn current_digest(&self, case: &Case, form: Form) -> Result<Option<[u8; 32]>> {
-        if case.prints().all(|print| print.sheet.form != form.code()) {
+        if !case.prints().any(|print| print.sheet.form == form.code() && print.sheet.is_comparable) {
             return Ok(None);
         }
         let (world, application) = (self.query.world(), self.application_of(case)?);
@@ -291,6 +291,7 @@ pub(crate) async fn print(
         } else {
             0
         },
+        is_comparable: digest.is_some() && level::allows(call.platform.level(), level::TASKS),
     };
     let command = Command::RecordPrint { sheet: Box::new(sheet), once };
     let (print, meta) = call.print_command(target, command).await?;
@@ -328,7 +329,11 @@ pub(crate) async fn list(call: ReadCall, message: v1::ListPrintsRequest) -> Resu
         let differs = current
             .get(print.sheet.form.as_str())
             .is_some_and(|digest| *digest != Some(print.sheet.applicants));
-        v1::CasePrint { outdated: differs || case.value.is_print_outdated(print), ..convert::print(print) }
+        v1::CasePrint {
+            outdated: differs && print.sheet.is_comparable || case.value.is_print_outdated(print),
+            discardable: !print.signed.is_empty() && case.value.can_discard_signed(print),
+            ..convert::print(print)
+        }
     };
     let prints = case.value.prints().map(shown).collect();
     Ok(v1::ListPrintsResponse { meta: call.read_meta_at(case.applied_index), prints })

@@ -142,6 +142,7 @@ pub(crate) async fn print(
         applicants: sha256(printed.html.as_bytes()),
         file: printed.file,
         shows: Vec::new(),
+        is_comparable: false,
     };
     let command = Command::RecordPrint { sheet: Box::new(sheet), once: false };
     let (print, meta) = call.print_command(target, command).await?;

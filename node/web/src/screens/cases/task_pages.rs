@@ -90,7 +90,7 @@ fn closing(here: &Shown, question: &str, button: &str, is_main: bool) -> Html {
         form method="post" action=(here.path) data-steps data-start[is_main] {
             (request())
             input type="hidden" name="occasion" value=(here.occasion);
-            (field(Field { name: "note", label: question, required: true, ..Field::default() }))
+            (field(Field { name: "note", id: if is_main { "note" } else { "other-note" }, label: question, required: true, ..Field::default() }))
             button id=[is_main.then_some("confirm")] .second[!is_main] data-next[is_main] { (button) }
         }
     }
@@ -173,7 +173,13 @@ async fn sign_again(signed: &SignedIn, case: &v1::Case, here: &Shown) -> PageRes
                 input type="hidden" name="back" value=(here.path);
             }))
         }
-        @if let Some(print) = current {
+        @if current.is_some() && case.documents.iter().all(|one| !APPLICATIONS.contains(&one.kind.as_str())) {
+            p.note {
+                (l.t("Программа не знает, какой из документов этой услуги — заявление. Положите новое в папку вместо прежнего, а если прежнее отсканировано, ", "Okno does not know which of this service's documents is the application. Put the new one into the folder, and if the earlier one was scanned, "))
+                a href={ "/cases/" (id) "#documents" } { (l.t("замените его скан", "replace that scan")) } "."
+            }
+            (closing(here, l.t("Что заменено", "What was replaced"), l.t("Заявление заменено", "It is replaced"), true))
+        } @else if let Some(print) = current {
             h2 { (l.t("Заявитель подписал", "The applicant has signed")) }
             form method="post" action={ "/files/signed/" (id) } enctype="multipart/form-data" {
                 (request())

@@ -109,8 +109,7 @@ fn set_panel(signed: &SignedIn, case: &v1::Case, set: &v1::GetDocumentSetRespons
                 @if !sending.is_empty() { p { (sending) } }
                 @if !free && !set.reason.is_empty() { p.lacking { (l.t("Комплект неполон: ", "Incomplete: ")) (set.reason) } }
                 @if free {
-                    @let before = cases::tasks::of(case).iter().filter(|task| task.owner() == v1::CaseTaskOwner::Clerk && cases::tasks::can_end(signed, task));
-                    @let before = Vec::from_iter(before.take_while(|task| task.step != "send-to-authority" && task.step != "receive-result"));
+                    @let before = tasks_before_sending(signed, case);
                     @for task in &before { p.lacking { (l.t("Сначала: ", "First: ")) (cases::tasks::sentence(l, task)) } }
                     @if set.paper_gaps.is_empty() { p { (l.t("Все бумажные документы собраны.", "On paper it is complete.")) } } @else { p.lacking { (lacking(l, &set.paper_gaps)) } }
                     p.unprinted { a href="/transfers" { (l.t("К реестрам передачи", "To the transfer registers")) } }
@@ -179,7 +178,22 @@ async fn refuse(
     Ok(page::saved(&format!("/cases/{id}")))
 }
 
+/// Returns the clerk's tasks that precede the sending of a case's set.
+fn tasks_before_sending<'a>(signed: &SignedIn, case: &'a v1::Case) -> Vec<&'a v1::CaseTask> {
+    let own = cases::tasks::of(case)
+        .iter()
+        .filter(|task| task.owner() == v1::CaseTaskOwner::Clerk && cases::tasks::can_end(signed, task));
+    own.take_while(|task| task.step != "send-to-authority" && task.step != "receive-result").collect()
+}
+
 async fn send(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields>) -> PageResult<Redirect> {
+    // The page may be older than a correction. A retry finds the set sent, and so gets its first reply.
+    let case = cases::case(&signed, &id).await?;
+    let is_here = case.obligations.as_ref().is_some_and(|owed| owed.correctable);
+    if let Some(task) = tasks_before_sending(&signed, &case).into_iter().find(|task| is_here && task.closable)
+    {
+        return Err(PageError::new(signed.l, cases::tasks::sentence(signed.l, task)));
+    }
     let request = v1::SendDocumentSetRequest {
         meta: forms::meta(&fields.request, 0),
         case_id: id.clone(),

@@ -150,8 +150,6 @@ pub fn section(
     offset: i32,
 ) -> Html {
     let page = format!("/cases/{}", case.case_id);
-    let is_changeable =
-        case.state() == CaseState::Draft || case.obligations.as_ref().is_some_and(|owed| owed.correctable);
     let titles: Vec<_> = prints
         .iter()
         .rev()
@@ -207,7 +205,7 @@ pub fn section(
                     }
                 }
             }
-            @if is_changeable { (discard_form(l, &page, prints)) }
+            (discard_form(l, &page, prints))
             @if !case.number.is_empty() && !case.annulled {
                 p.further { a href=(format!("{page}/copy")) { (l.t("Бумажный экземпляр электронного документа", "Paper copy of an electronic document")) } }
             }
@@ -217,7 +215,7 @@ pub fn section(
 
 /// Renders the form that removes a print's wrong scans, if any print has one.
 fn discard_form(l: Language, page: &str, prints: &[v1::CasePrint]) -> Html {
-    let scanned = Vec::from_iter(prints.iter().rev().filter(|one| !one.signed.is_empty()).map(|one| {
+    let scanned = Vec::from_iter(prints.iter().rev().filter(|one| one.discardable).map(|one| {
         let files = Vec::from_iter(one.signed.iter().map(|scan| scan.name.as_str())).join(", ");
         (one.number.to_string(), format!("{} (№ {}): {files}", name(l, &one.form), one.number))
     }));

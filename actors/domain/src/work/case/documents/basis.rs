@@ -127,11 +127,12 @@ impl Case {
     /// Returns true if the case has a signed application, and none with today's data.
     pub(crate) fn has_only_outdated_signatures(&self) -> bool {
         if self.listed_applications().next().is_none() {
-            // A service may list its application under a code of its own. Then only the prints tell what was signed.
+            // A service may list its application under a code of its own. Then only the prints tell what was signed, and only a clerk
+            // can put the new sheet into the set.
             let accepted_ms = self.root.due.as_ref().map_or(0, |due| due.accepted_ms);
             let signed = self.printed_applications().rfind(|print| print.stamp.at_ms <= accepted_ms);
             let signed = signed.or_else(|| self.printed_applications().next());
-            return signed.is_some_and(|print| self.has_former_basis(print)) && self.signed_print().is_none();
+            return signed.is_some_and(|print| self.has_former_basis(print));
         }
         !self.ledger().former_bases.is_empty()
             && self.listed_applications().all(|document| self.is_signed_earlier(document))
@@ -200,8 +201,12 @@ impl Case {
 
     /// Returns true if the application's data differs in `after`. A new telephone is no such change, also where the answers repeat it.
     fn has_other_data_than(&self, after: &Self) -> bool {
-        if self.applicants != after.applicants {
-            return !self.applicants().map(without_contacts).eq(after.applicants().map(without_contacts));
+        if !self.applicants().map(without_contacts).eq(after.applicants().map(without_contacts)) {
+            return true;
+        }
+        // A draft's submission may change a telephone and any answers at once.
+        if self.applicants != after.applicants && self.state() != State::Draft {
+            return false;
         }
         let [own, other] = [self, after].map(|case| case.answers().map(|answers| answers.body.sha256));
         own != other

@@ -47,6 +47,13 @@ pub struct Sheet {
         skip_serializing_if = "crate::since::Since::<11>::is_absent"
     )]
     pub kopecks: u64,
+    /// True if `applicants` can be compared with the digest of today's sheet. Releases made it in other ways.
+    #[serde(
+        default,
+        with = "crate::since::Since::<12>",
+        skip_serializing_if = "crate::since::Since::<12>::is_absent"
+    )]
+    pub is_comparable: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -124,6 +131,12 @@ impl Case {
         Ok(self.printed(print, scan))
     }
 
+    /// Returns true until the set leaves with a print's scans, or the case ends.
+    pub fn can_discard_signed(&self, print: &Print) -> bool {
+        let is_later = self.sending_step().is_some_and(|sent| print.stamp.at_ms > sent.stamp.at_ms);
+        self.state() == State::Draft || self.is_correctable() || is_later && self.is_at_authority()
+    }
+
     /// Removes all scans of a print, because one is wrong and might go to the authority with the set.
     pub(crate) fn discard_signed(&self, number: u32, reason: &str) -> Result<Decision<Self>, Refusal> {
         expect_text("discard_reason", "Причина", reason, check::LINE_MAX)?;
@@ -133,7 +146,7 @@ impl Case {
         if print.signed.is_empty() {
             return Ok(done(Vec::new(), reply));
         }
-        if self.state() != State::Draft && !self.is_correctable() {
+        if !self.can_discard_signed(print) {
             return Err(refuse(SCAN_FIXED).with("state", self.state().name()));
         }
         let entry = Entry::SignedDiscarded { print: number, reason: reason.to_owned() };

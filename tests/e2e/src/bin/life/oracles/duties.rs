@@ -59,7 +59,9 @@ pub fn phones(case: &v1::Case) -> Vec<String> {
 fn applications(case: &v1::Case) -> usize {
     case.documents
         .iter()
-        .filter(|document| ["application", "request"].contains(&document.kind.as_str()))
+        .filter(|document| {
+            ["application", "request", "p21001", "questionnaire"].contains(&document.kind.as_str())
+        })
         .count()
 }
 
