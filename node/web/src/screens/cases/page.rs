@@ -79,8 +79,7 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Html> {
     let offices = crate::screens::directory::all_offices(&signed)
         .await
         .unwrap_or_else(|_| signed.me.works_in[..].into());
-    let next =
-        steps::next_task(&signed, &case, &catalogue.service).filter(|_| editable).map(|(task, _)| task);
+    let next = steps::shown_task(&signed, &case, &catalogue.service).filter(|_| editable);
     let tag = Tag::for_case(case.state(), case.outcome() == CaseOutcome::Refusal, case.returned.is_some());
     let content = html! {
         h1 { (title) " " span class={ "state " (tag.class()) } data-state=(i32::from(case.state())) { (state) } }

@@ -94,7 +94,7 @@ pub fn action(l: Language, case: &v1::Case, step: &str) -> Action {
 }
 
 /// Returns the first of the centre's tasks that this person can do, with its link.
-pub fn next_task<'a>(
+fn next_task<'a>(
     signed: &SignedIn,
     case: &'a v1::Case,
     service: &v1::Service,
@@ -104,14 +104,37 @@ pub fn next_task<'a>(
     own.find_map(|task| Some((task, tasks::action(signed, case, task, &steps)?)))
 }
 
+/// Returns the first task of somebody else whose end this person can record, with its link.
+fn awaited_task<'a>(
+    signed: &SignedIn,
+    case: &'a v1::Case,
+    service: &v1::Service,
+) -> Option<(&'a v1::CaseTask, Action)> {
+    let steps = available(signed, case, service);
+    let mut others = tasks::of(case).iter().filter(|task| !tasks::is_centres(task));
+    others.find_map(|task| Some((task, tasks::action(signed, case, task, &steps)?)))
+}
+
+/// Returns the task whose sentence [`section`] shows, so that the rest of the page need not repeat it.
+pub fn shown_task<'a>(
+    signed: &SignedIn,
+    case: &'a v1::Case,
+    service: &v1::Service,
+) -> Option<&'a v1::CaseTask> {
+    let awaited = || {
+        awaited_task(signed, case, service)
+            .filter(|_| !case.waiting && !tasks::of(case).iter().any(tasks::is_centres))
+    };
+    next_task(signed, case, service).or_else(awaited).map(|(task, _)| task)
+}
+
 /// Renders the next task with the page's only primary button. A list holds the other steps, followed by `more`.
 pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue, more: &Html) -> Html {
     let (l, steps) = (signed.l, available(signed, case, &catalogue.service));
     let today = time::today(super::offset(signed, &case.office)).to_string();
     let next = next_task(signed, case, &catalogue.service);
     // What somebody else must do has a plain button, because a clerk records it only once it has happened.
-    let mut awaited = tasks::of(case).iter().filter(|task| !tasks::is_centres(task));
-    let awaited = awaited.find_map(|task| Some((task, tasks::action(signed, case, task, &steps)?)));
+    let awaited = awaited_task(signed, case, &catalogue.service);
     let awaited = awaited.filter(|(_, own)| next.as_ref().is_none_or(|(_, main)| main.path != own.path));
     let is_listed = |task: &v1::CaseTask, main: &Action| {
         task.kind() == CaseTaskKind::Send && main.path.starts_with("/transfers")
@@ -142,7 +165,7 @@ pub fn section(signed: &SignedIn, case: &v1::Case, catalogue: &Catalogue, more: 
                 None if case.waiting => {},
                 // A node of a release lists no tasks.
                 None if tasks::of(case).is_empty() && !steps.is_empty() => {},
-                None if let Some((task, _)) = &awaited => p { (tasks::line(l, task, &today)) },
+                None if let Some(task) = shown_task(signed, case, &catalogue.service) => p { (tasks::line(l, task, &today)) },
                 None => p { (l.t("Сейчас делать ничего не нужно.", "There is nothing to do now.")) },
             }
             @if let Some(direct) = &direct { a #send-directly.button href=(direct.path) { (direct.label) } }
