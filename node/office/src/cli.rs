@@ -2,12 +2,15 @@
 //! after a disk failure, and 75 after ten days offline.
 
 use crate::{
-    join, ops,
+    join,
+    nodes::{Lane, Nodes},
+    ops,
     serve::{self, ExitReason},
     settings::{SETTINGS_PATH, Settings},
 };
 use anyhow::{Context as _, Result, bail};
 use clap::{CommandFactory, Parser, Subcommand};
+use futures::future::join_all;
 use okno_infra::{
     error_chain,
     settings::{Override, SettingsError, load_as},
@@ -42,9 +45,14 @@ struct Cli {
 enum Command {
     /// Run the office server. This is the default command.
     Serve,
-    /// Check the settings and the files they refer to, and print the effective settings.
+    /// Check the settings and the files they refer to, connect to each node, and print the effective settings.
     #[command(alias = "check-config")]
-    Check,
+    Check {
+        /// Fail unless every node answers, and list the nodes in place of the settings. Otherwise a silent node is a warning, because
+        /// the link may be down.
+        #[arg(long)]
+        nodes: bool,
+    },
     /// Join the cluster with a one-time invitation. The last line printed is the recovery code.
     Join {
         /// The invitation code, received from the administrator.
@@ -94,7 +102,7 @@ fn load(cli: &Cli) -> Result<Settings, SettingsError> {
 
 fn with_settings(command: Option<&Command>, settings: &Settings) -> Result<ExitCode> {
     match command {
-        Some(Command::Check) => check(settings)?,
+        Some(Command::Check { nodes }) => check(settings, *nodes)?,
         Some(Command::Join { code }) => {
             let (generation, recovery) = run_online(settings, join::join(settings, code))?;
             println!("This machine is generation {generation} of the office {}.", settings.office.code);
@@ -115,7 +123,7 @@ fn with_settings(command: Option<&Command>, settings: &Settings) -> Result<ExitC
     Ok(ExitCode::SUCCESS)
 }
 
-fn check(settings: &Settings) -> Result<()> {
+fn check(settings: &Settings, needs_nodes: bool) -> Result<()> {
     let (faults, others): (Vec<_>, Vec<_>) =
         settings.findings().into_iter().partition(|finding| finding.fault);
     for finding in others {
@@ -127,7 +135,32 @@ fn check(settings: &Settings) -> Result<()> {
             faults.into_iter().map(|finding| finding.text).collect::<Vec<_>>().join("\nokno-office: ")
         );
     }
-    print!("{}", toml::to_string_pretty(settings)?);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let (nodes, mut silent) = (Nodes::new(settings)?, 0);
+    let dialled = runtime.block_on(join_all(nodes.all.iter().map(|node| node.open(Lane::Exchange))));
+    for (node, outcome) in nodes.all.iter().zip(dialled) {
+        match outcome {
+            Ok(_) if needs_nodes => {
+                println!("{} answers as a node of {}", node.address(), settings.cluster.name)
+            }
+            Ok(_) => {}
+            Err(error) => {
+                silent += 1;
+                eprintln!(
+                    "okno-office: warning: cluster.nodes: {} does not answer: {}",
+                    node.address(),
+                    error_chain(&error)
+                );
+            }
+        }
+    }
+    // A name's look-up that has not ended must not hold the command up.
+    runtime.shutdown_background();
+    if !needs_nodes {
+        print!("{}", toml::to_string_pretty(settings)?);
+    } else if silent > 0 {
+        bail!("{silent} of {} nodes do not answer: check cluster.nodes and the link", nodes.all.len());
+    }
     Ok(())
 }
 

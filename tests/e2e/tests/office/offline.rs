@@ -236,8 +236,14 @@ async fn an_office_server_reports_its_faults_and_survives_a_node_loss() {
         assert_eq!(output.status.code(), Some(code), "{said}");
         said
     };
+    // This address accepts connections, and says nothing.
+    let mute = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let wrong_node = format!("cluster.nodes=[\"{}\"]", mute.local_addr().unwrap());
     for (arguments, code, words) in [
         (&["check"][..], 0, "code = \"tikhaya\""),
+        (&["check", "--nodes"], 0, "answers as a node of"),
+        (&["--set", &wrong_node, "check"], 0, "does not answer"),
+        (&["--set", &wrong_node, "check", "--nodes"], 1, "1 of 1 nodes do not answer"),
         (&["--set", "cluster.nodes=[\"node1\"]", "check"], 2, "cluster.nodes: \"node1\" is not host:port"),
         (&["--set", "office.cod=x", "check"], 2, "unknown field `cod`"),
         (&["--set", "office.code=rechnaya", "check"], 1, "/office/rechnaya, found"),
