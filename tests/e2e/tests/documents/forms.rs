@@ -124,7 +124,7 @@ async fn a_template_changes_and_what_was_printed_stays_byte_for_byte() {
     let (sheet, application) =
         print_stored(&officer, form(&officer.open(2).await.unwrap(), "application")).await;
     assert!(sheet.contains("общее") && !application.of_service, "it has no documents");
-    assert_eq!(admin.call(proto::ListFormsRequest::default()).await.unwrap().forms.len(), 18);
+    assert_eq!(admin.call(proto::ListFormsRequest::default()).await.unwrap().forms.len(), 19);
 
     oknoctl(&cluster, &["form", "reset", "receipt"]).await.done();
     let version = async |version| {

@@ -26,12 +26,23 @@ fn the_script_of_each_known_fault_still_fails() {
     life(&["known"]);
 }
 
-#[test]
-fn the_journeys_of_papers_and_money_hold() {
+/// Replays every other journey, from this one on. All of them would take one test too long on a busy host.
+fn replay_half(first: usize) {
     let files = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/life/journeys")).unwrap();
     let files =
         std::collections::BTreeSet::from_iter(files.map(|file| file.unwrap().path().display().to_string()));
-    life(&Vec::from_iter(["replay"].into_iter().chain(files.iter().map(String::as_str))));
+    let half = files.iter().map(String::as_str).skip(first).step_by(2);
+    life(&Vec::from_iter(["replay"].into_iter().chain(half)));
+}
+
+#[test]
+fn the_odd_journeys_of_papers_and_money_hold() {
+    replay_half(0);
+}
+
+#[test]
+fn the_even_journeys_of_papers_and_money_hold() {
+    replay_half(1);
 }
 
 #[test]

@@ -215,9 +215,15 @@ fn can_join(case: &v1::Case, other: &CaseSummary) -> bool {
     // A node of a release lists no tasks.
     let is_offered = tasks.is_empty() || tasks.iter().any(|task| task.kind() == v1::CaseTaskKind::HandOut);
     is_ready(other.state())
-        && !tasks.iter().any(super::tasks::precedes_hand_out)
         && is_offered
         && holder(other.location.as_ref(), &other.office) == holder(case.location.as_ref(), &case.office)
+}
+
+/// Returns true if another case of the batch has a task to do first, of which this case's page does not warn.
+fn has_other_warning(case: &v1::Case, other: &CaseSummary) -> bool {
+    let is_shown = |task: &v1::CaseTask| super::tasks::of(case).iter().any(|own| own.kind == task.kind);
+    let mut tasks = other.obligations.iter().flat_map(|owed| &owed.tasks);
+    tasks.any(|task| super::tasks::precedes_hand_out(task) && !is_shown(task))
 }
 
 /// Returns true if a task keeps a ready result from its applicant.
@@ -263,7 +269,7 @@ async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
                             legend { (l.t("Вместе с этим делом выдаются", "Handed out with this case")) }
                             @for one in batch.iter().filter(|one| is_pending(one.state())) {
                                 label.one {
-                                    input type="checkbox" name={ "with." (one.case_id) } value="1" checked[can_join(&case, one)] disabled[!can_join(&case, one)];
+                                    input type="checkbox" name={ "with." (one.case_id) } value="1" checked[can_join(&case, one) && !has_other_warning(&case, one)] disabled[!can_join(&case, one)];
                                     (one.object) @if one.refused { " " (Tag::Late.of(l.t("отказ", "refused"))) } @for tag in one.obligations.iter().flat_map(|owed| &owed.tasks).filter_map(|task| super::tasks::tag(l, task)) { " " (tag) } " " small { (labels::number(&one.number)) " · " (labels::case(l, one.state())) }
                                 }
                             }
@@ -356,7 +362,9 @@ fn digest(case: &v1::Case) -> String {
 fn originals(signed: &SignedIn, case: &v1::Case, batch: &[CaseSummary]) -> Html {
     let is_here = |one: &&v1::Paper| {
         one.holder() == v1::PaperHolder::Centre
-            || batch.iter().any(|other| other.case_id == one.held_by && can_join(case, other))
+            || batch.iter().any(|other| {
+                other.case_id == one.held_by && can_join(case, other) && !has_other_warning(case, other)
+            })
     };
     let (l, all) = (
         signed.l,

@@ -65,7 +65,7 @@ pub fn form(l: Language, filter: &Filter, team: &Team, table: Html) -> Html {
             (table)
             div.assign.panel.unprinted {
                 (fields(l, team))
-                button { (l.t("Поручить отмеченные", "Assign the selected")) }
+                button.second { (l.t("Поручить отмеченные", "Assign the selected")) }
                 @if !filter.officer.is_empty() { button.second name="all" value="1" { (l.t("Поручить все найденные", "Assign all found")) } }
             }
         }
