@@ -518,9 +518,23 @@ pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageR
             let now = Snapshot::read(&reception).await?;
             let is_unpaid = |case: &&v1::Case| case.obligations.iter().any(|owed| owed.unpaid_kopecks > 0);
             let unpaid = Vec::from_iter(now.cases.iter().filter(is_unpaid).map(|case| case.case_id.clone()));
-            // If nothing is unpaid, the refusal of the print says why.
-            let cases = if unpaid.is_empty() { cases } else { unpaid };
-            let (slips, notes) = prints::together(&reception.signed, &cases, &["fee"]).await?;
+            let is_paid = |case: &v1::Case| {
+                case.fee
+                    .as_ref()
+                    .is_some_and(|fee| matches!(fee.status(), v1::FeeStatus::Paid | v1::FeeStatus::Unchecked))
+            };
+            let printed = if unpaid.is_empty() && now.cases.iter().any(is_paid) {
+                let text = reception.l.t(
+                    "Пошлина оплачена полностью, квитанция не нужна.",
+                    "The fee is paid in full, so no slip is needed.",
+                );
+                crate::prelude::note(reception.l, true, text)
+            } else {
+                // If nothing is unpaid for another reason, the refusal of the print says why.
+                let cases = if unpaid.is_empty() { cases } else { unpaid };
+                let (slips, notes) = prints::together(&reception.signed, &cases, &["fee"]).await?;
+                html! { (notes) (prints::sheet(reception.l, &slips, true)) }
+            };
             // The typed payment is in the cases now, and the fields are free for the one by this slip.
             let note = Note::of(&reception.fields);
             let note = note.clone().with_payment("", note.assessed());
@@ -536,7 +550,7 @@ pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageR
                 Payment::of(reception.paying(), &service, &draft).unwrap_or_default().unpaid().to_string(),
             );
             reception.record_fields(marks).await?;
-            page(&reception, html! { (notes) (prints::sheet(reception.l, &slips, true)) }).await
+            page(&reception, printed).await
         }
         "ask" => {
             let (meta, case_id) = (forms::meta(&sent.request, BUTTON_CALL), cases[0].clone());

@@ -189,7 +189,13 @@ impl Follower<'_> {
                 one.value.is_empty() && [".sex", ".birth_date"].iter().any(|end| one.name.ends_with(end))
             });
             let mut choices = Vec::from_iter(unknown.map(|field| format!("{}=?", field.name)));
-            choices.extend(["signed=?", "reason=?", "party=0", "way.means=?"].map(String::from));
+            choices.extend(["signed=?", "reason=?", "way.means=?"].map(String::from));
+            // Each person comes for their own copy. Otherwise the form also lists representatives, one of whom takes all.
+            let is_person = |one: &v1::Applicant| matches!(one.kind, Some(v1::applicant::Kind::Person(_)));
+            choices.push(match before.parties.iter().position(|party| party.received_by.is_empty()) {
+                Some(place) if before.applicants.iter().all(is_person) => format!("comer={place}"),
+                _ => "party=0".to_owned(),
+            });
             let subject = before.obligations.iter().flat_map(|owed| &owed.unsendable_requests).next();
             choices.extend(subject.map(|kind| format!("subject={}", kind.code)));
             let is_main = |offer: &crate::offers::Offer| {

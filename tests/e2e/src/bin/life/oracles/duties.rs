@@ -112,7 +112,11 @@ impl Walk {
             } else if is_own_form && is_corrected {
                 duties.uncorrected.remove(id);
             }
-            let is_signed = !duties.signed.contains_key(id)
+            // A set that a channel is still delivering has left before the correction, and a clerk can only tell the authority.
+            let is_told =
+                is_own_form && path.ends_with("/tasks/inform") && case.state() == CaseState::Accepted;
+            let is_signed = is_told
+                || !duties.signed.contains_key(id)
                 || applications(case) > applications(&old)
                 || is_own_form
                     && (path.starts_with("/files/signed") || path.ends_with("/tasks/new-signature"));
