@@ -201,12 +201,14 @@ impl Case {
 
     /// Returns true if the application's data differs in `after`. A new telephone is no such change, also where the answers repeat it.
     fn has_other_data_than(&self, after: &Self) -> bool {
-        if !self.applicants().map(without_contacts).eq(after.applicants().map(without_contacts)) {
-            return true;
-        }
-        // A draft's submission may change a telephone and any answers at once.
-        if self.applicants != after.applicants && self.state() != State::Draft {
-            return false;
+        if self.applicants != after.applicants {
+            if !self.applicants().map(without_contacts).eq(after.applicants().map(without_contacts)) {
+                return true;
+            }
+            // A draft's submission may change a telephone and any answers at once.
+            if self.state() != State::Draft {
+                return false;
+            }
         }
         let [own, other] = [self, after].map(|case| case.answers().map(|answers| answers.body.sha256));
         own != other
