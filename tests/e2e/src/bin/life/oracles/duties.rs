@@ -16,6 +16,8 @@ pub struct Duties {
     signed: BTreeMap<String, Stated>,
     /// The cases that the authority has returned, and in which nobody has corrected anything since.
     uncorrected: BTreeSet<String>,
+    /// The cases that were corrected while a channel had their set, and whose clerk has told the authority.
+    told: BTreeSet<String>,
     /// The telephones that corrections have replaced in each case before its result was ready, by their last ten digits.
     former_phones: BTreeMap<String, BTreeSet<String>>,
 }
@@ -113,21 +115,23 @@ impl Walk {
                 duties.uncorrected.remove(id);
             }
             // A set that a channel is still delivering has left before the correction, and a clerk can only tell the authority.
-            let is_told =
-                is_own_form && path.ends_with("/tasks/inform") && case.state() == CaseState::Accepted;
-            let is_signed = is_told
-                || !duties.signed.contains_key(id)
+            if is_own_form && path.ends_with("/tasks/inform") && case.state() == CaseState::Accepted {
+                duties.told.insert(id.clone());
+            }
+            let is_signed = !duties.signed.contains_key(id)
                 || applications(case) > applications(&old)
                 || is_own_form
                     && (path.starts_with("/files/signed") || path.ends_with("/tasks/new-signature"));
             let is_sent = sendings(case) > sendings(&old);
+            // Only that delivery is excused. No form records it.
+            let is_told = is_sent && duties.told.remove(id) && shown.is_none();
             if case.state() == CaseState::Draft || !is_signed && !is_sent {
                 continue;
             }
             let Some(now) = stated(centre, case).await else { continue };
             if is_signed {
                 duties.signed.insert(id.clone(), now);
-            } else if duties.is_following && applications(case) > 0 && duties.signed[id] != now {
+            } else if duties.is_following && !is_told && applications(case) > 0 && duties.signed[id] != now {
                 broken
                     .push("the authority gets an application that was signed before a correction".to_owned());
             }
