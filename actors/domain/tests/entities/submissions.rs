@@ -220,3 +220,37 @@ fn a_final_submission_can_be_repeated_but_not_changed() {
         assert_eq!([&answered, &longer].map(|other| submit(world, other).unwrap_err()), ["KEY_REUSED"; 2]);
     });
 }
+
+#[test]
+fn a_submission_that_changes_a_telephone_and_an_answer_outdates_the_printed_application() {
+    use okno_domain::{
+        case::prints::Sheet,
+        file::{FileId, FileRef},
+        people::Applicant,
+    };
+    let mut world = prepared(World::with_office());
+    world.level = level::TASKS;
+    let first = submission(&world, "{}", &["a"], None);
+    submit(&mut world, &first).unwrap();
+    let file =
+        FileRef { id: FileId([1; 32]), size: 100, media: Media::Html, pages: 0, name: "лист".into() };
+    let sheet = Sheet {
+        form: "application".into(),
+        version: 0,
+        of_service: false,
+        applicants: [1; 32],
+        file,
+        shows: Vec::new(),
+        kopecks: 0,
+        is_comparable: false,
+    };
+    world.case(ID, &Command::RecordPrint { sheet: Box::new(sheet), once: false }).unwrap();
+
+    let mut second = submission(&world, r#"{"area":"5"}"#, &["a"], None);
+    let Applicant::Person(mut applicant) = person() else { unreachable!() };
+    applicant.contact.phone = "+7 900 000-00-02".into();
+    Arc::make_mut(&mut second.opening).applicants = vec![Applicant::Person(applicant).into()];
+    submit(&mut world, &second).unwrap();
+    let case = &world.cases[ID].state;
+    assert!(case.is_print_outdated(case.prints().next().unwrap()));
+}

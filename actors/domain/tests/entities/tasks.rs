@@ -251,3 +251,17 @@ fn a_fixed_scan_is_discarded_only_if_a_clerk_has_its_paper() {
     desk.give(change(1, discard()));
     assert_eq!([1, 2].map(|document| desk.case().scan(document).is_some()), [false, true]);
 }
+
+#[test]
+fn a_scan_of_a_print_that_was_made_after_the_sending_can_be_removed() {
+    let mut desk = Desk::new();
+    desk.step(Step::Accept);
+    desk.step(Step::SendToAuthority { register_number: String::new() });
+    desk.world.now_ms += 1_000;
+    desk.give(renamed("Павел", ""));
+    desk.print(11);
+    desk.give(Command::AttachSigned { print: 2, scan: Box::new(file(2, Media::Pdf)) });
+    assert_eq!(desk.sent(), [(1, vec![2])]);
+    desk.give(ledger::Command::DiscardSigned { print: 2, reason: "чужое заявление".into() }.into());
+    assert_eq!(desk.sent(), [(1, vec![1])]);
+}

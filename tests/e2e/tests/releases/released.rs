@@ -38,6 +38,32 @@ async fn data_from_393d636_is_intact_and_usable() {
     data_is_intact_and_usable("393d636", 11).await;
 }
 
+/// The digest of a sheet from below level 12 may be a release's, so a different one proves no change.
+#[tokio::test]
+async fn a_receipt_from_before_the_raise_is_never_called_outdated() {
+    let release = Release::open("393d636");
+    if !release.at_its_time().await {
+        return;
+    }
+    let mut cluster = release.unpacked();
+    cluster.start_all();
+    cluster.wait_ready().await;
+    let (officer, case_id) = (cluster.officer(), case_that_is(&cluster, CaseState::Accepted).await);
+    let print = proto::PrintCaseFormRequest {
+        case_id: case_id.clone(),
+        form: "receipt".into(),
+        ..Default::default()
+    };
+    eventually("the receipt is stored", PATIENCE, async || {
+        let made = officer.call(print.clone()).await.map_err(|error| error.to_string())?;
+        made.print.ok_or(made.not_kept)
+    })
+    .await;
+    officer.add(&case_id, "дополнение").await.expect("a document");
+    let prints = officer.call(proto::ListPrintsRequest { case_id, read: None }).await.expect("listed").prints;
+    assert!(!prints.is_empty() && prints.iter().all(|print| !print.outdated), "{prints:?}");
+}
+
 #[tokio::test]
 async fn data_from_4d322a4_is_intact_and_usable() {
     data_is_intact_and_usable("4d322a4", 10).await;

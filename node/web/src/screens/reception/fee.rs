@@ -525,8 +525,8 @@ pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageR
             };
             let printed = if unpaid.is_empty() && now.cases.iter().any(is_paid) {
                 let text = reception.l.t(
-                    "Пошлина оплачена полностью, квитанция не нужна.",
-                    "The fee is paid in full, so no slip is needed.",
+                    "Платёж на всю сумму уже записан, квитанция не нужна.",
+                    "A payment of the whole fee is recorded, so no slip is needed.",
                 );
                 crate::prelude::note(reception.l, true, text)
             } else {
