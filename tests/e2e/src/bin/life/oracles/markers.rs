@@ -91,9 +91,12 @@ impl Markers {
     pub fn note_upload(&mut self, form: &Form, before: &[v1::Case], cases: &[v1::Case]) {
         // The privacy search looks for a number, and puts it into no record.
         let is_search = form.action.path() == "/privacy/new";
-        let is_sent = |person: &&u32| {
-            !is_search && form.controls.iter().any(|field| field.value == people::snils(**person))
-        };
+        // A request's form only leads to a confirmation, which sends the same values as hidden fields.
+        let is_request = form.action.path().contains("/ask/");
+        let stored =
+            Vec::from_iter(form.controls.iter().filter(|field| !is_request || field.kind == "hidden"));
+        let is_sent =
+            |person: &&u32| !is_search && stored.iter().any(|field| field.value == people::snils(**person));
         // A stale tab replaces a reception's applicant, and may take away the only copy of a СНИЛС.
         let is_cleared = form.action.path() == "/reception/applicant"
             && form.controls.iter().any(|field| field.name == "snils" && field.value.is_empty());
