@@ -16,8 +16,8 @@ pub struct Duties {
     signed: BTreeMap<String, Stated>,
     /// The cases that the authority has returned, and in which nobody has corrected anything since.
     uncorrected: BTreeSet<String>,
-    /// The cases that were corrected while a channel had their set, and whose clerk has told the authority.
-    told: BTreeSet<String>,
+    /// What a clerk has told the authority about each case that was corrected while a channel had its set.
+    told: BTreeMap<String, Stated>,
     /// The telephones that corrections have replaced in each case before its result was ready, by their last ten digits.
     former_phones: BTreeMap<String, BTreeSet<String>>,
 }
@@ -116,19 +116,20 @@ impl Walk {
             }
             // A set that a channel is still delivering has left before the correction, and a clerk can only tell the authority.
             if is_own_form && path.ends_with("/tasks/inform") && case.state() == CaseState::Accepted {
-                duties.told.insert(id.clone());
+                duties.told.extend(stated(centre, case).await.map(|now| (id.clone(), now)));
             }
             let is_signed = !duties.signed.contains_key(id)
                 || applications(case) > applications(&old)
                 || is_own_form
                     && (path.starts_with("/files/signed") || path.ends_with("/tasks/new-signature"));
             let is_sent = sendings(case) > sendings(&old);
-            // Only that delivery is excused. No form records it.
-            let is_told = is_sent && duties.told.remove(id) && shown.is_none();
+            let told = if is_sent { duties.told.remove(id) } else { None };
             if case.state() == CaseState::Draft || !is_signed && !is_sent {
                 continue;
             }
             let Some(now) = stated(centre, case).await else { continue };
+            // Only that delivery is excused, with the data that was told. No form records it.
+            let is_told = shown.is_none() && told.as_ref() == Some(&now);
             if is_signed {
                 duties.signed.insert(id.clone(), now);
             } else if duties.is_following && !is_told && applications(case) > 0 && duties.signed[id] != now {
