@@ -121,6 +121,13 @@ async fn the_privacy_search_warns_of_its_gap_until_the_level_is_raised() {
     assert!(warns().await);
     cluster.admin().call(proto::RaiseLevelRequest::default()).await.expect("the only member knows the level");
     assert!(!warns().await);
+    let unknown = okno_e2e::members::oknoctl(&cluster, &["privacy", "find", "0000 987654"]).await;
+    let caveat = unknown.answer["caveat"].as_str().unwrap_or_default();
+    assert!(
+        !caveat.is_empty() && unknown.error.ends_with(caveat),
+        "a number that finds nothing proves nothing: {}",
+        unknown.error
+    );
 }
 
 #[tokio::test]

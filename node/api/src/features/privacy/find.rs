@@ -33,14 +33,20 @@ pub(super) async fn find(
     let (meta, world) = (call.read_meta(), call.query.world());
     let found = call.personal(|data| data.find(&text))?;
     let records = found.records.iter().map(|one| match_proto(one, &world.catalogue)).collect();
-    let caveat = if level::allows(call.platform.level(), level::DELIVERIES) {
-        ""
-    } else {
+    let caveat = if !level::allows(call.platform.level(), level::DELIVERIES) {
         pick(
             call.context.language,
             "Пока обновление программы не завершено, поиск может пропустить человека, который назван только в межведомственном запросе.",
             "Until the upgrade is complete, the search may miss somebody whom only an interagency request names.",
         )
+    } else if found.records.is_empty() && text.contains(char::is_numeric) {
+        pick(
+            call.context.language,
+            "Этого номера может не быть в сведениях о заявителе, даже если он вписан в запрос. Поищите ещё по паспорту и по имени.",
+            "An applicant's details may lack this number, even if a request has it. Search by the passport and the name too.",
+        )
+    } else {
+        ""
     };
     Ok(v1::FindPersonRecordsResponse {
         meta,
